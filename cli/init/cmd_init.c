@@ -43,7 +43,7 @@ struct args {
     struct argument_list files, eval, labels, joins, columns, ids, drop;
     const char *output, *paddlerec, *easyrec;
     struct guess_request q; /* without its lists and dates */
-    int dates; /* enum date_order */
+    int dates;              /* enum date_order */
     bool force, quick;
     const char *feed;
     struct argument_list actions;
@@ -60,7 +60,8 @@ static enum status check_step_options(struct cli_parser *p)
     if (!a->feed || !a->files.n || !a->actions.n)
         return cli_refuse(p, "the step to a log of lists needs three options: "
                              "--from-feed FILE --data LISTS --actions EVENTS");
-    bool names_roles = a->q.user || a->q.item || a->q.session || a->q.goal || a->labels.n || a->ids.n || a->q.each_class;
+    bool names_roles =
+        a->q.user || a->q.item || a->q.session || a->q.goal || a->labels.n || a->ids.n || a->q.each_class;
     if (names_roles || a->q.group || a->dates || a->eval.n || a->joins.n || a->q.command || a->paddlerec || a->easyrec)
         return cli_refuse(p, "--from-feed takes the tasks, ids and side tables from the feed; "
                              "only --event, --time, --columns, --encoding and --rows can describe the events");
@@ -107,8 +108,10 @@ static const struct cli_option options[] = {
     {"item", 0, "COL", AS_TEXT(q.item),
      .help = "the column of the item (default: detected); without --label or --group, it asks for a retrieval task"},
     {"group", 0, "COL", AS_TEXT(q.group),
-     .help = "for ranking, the column with the id of the list, request or query that a row was shown in (default: detected)"},
-    {"session", 0, "COL", AS_TEXT(q.session), .help = "for retrieval, the column of the session or basket (default: detected)"},
+     .help =
+         "for ranking, the column with the id of the list, request or query that a row was shown in (default: detected)"},
+    {"session", 0, "COL", AS_TEXT(q.session),
+     .help = "for retrieval, the column of the session or basket (default: detected)"},
     {"time", 0, "COL", AS_TEXT(q.time),
      .help = "the column with the time or position of an event (default: detected); without --label or --group, "
              "it asks for a retrieval task"},
@@ -125,10 +128,10 @@ static const struct cli_option options[] = {
     {"columns", 0, "NAME,...", AS_NAMES(columns.v, columns.n, VALUES),
      .help = "column names, for files without a header line"},
     {"encoding", 0, "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|big5|shift-jis|euc-kr", AS_CHOICE(q.encoding),
-     .choices = "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|cp936|big5|shift-jis|euc-kr",
-     .codes =
-         (const int[]){ENCODING_UTF8, ENCODING_LATIN1, ENCODING_UTF16, ENCODING_CP1252, ENCODING_CP1250,
-                       ENCODING_CP1251, ENCODING_GBK, ENCODING_GBK, ENCODING_BIG5, ENCODING_SHIFT_JIS, ENCODING_EUC_KR},
+     .choices = "utf-8|latin1|utf-16|cp1252|cp1250|cp1251|gbk|cp936|gb18030|gb2312|big5|shift-jis|euc-kr",
+     .codes = (const int[]){ENCODING_UTF8, ENCODING_LATIN1, ENCODING_UTF16, ENCODING_CP1252, ENCODING_CP1250,
+                            ENCODING_CP1251, ENCODING_GBK, ENCODING_GBK, ENCODING_GBK, ENCODING_GBK, ENCODING_BIG5,
+                            ENCODING_SHIFT_JIS, ENCODING_EUC_KR},
      .help = "the encoding of text files that are not UTF-8 and have no byte order mark"},
     {"ids", 0, "NAME,...", AS_NAMES(ids.v, ids.n, VALUES),
      .help = "treat these columns as categorical ids, even if their values look like numbers or timestamps"},
@@ -145,8 +148,7 @@ static const struct cli_option options[] = {
      .help = "import the model and training settings from a PaddleRec YAML file"},
     {"from-easyrec", 0, "FILE", AS_TEXT(easyrec),
      .help = "import the features, model and training settings from an EasyRec or TorchEasyRec .config file"},
-    {"output", 'o', "FILE", AS_TEXT(output),
-     .help = "write the configuration to FILE (default: standard output)"},
+    {"output", 'o', "FILE", AS_TEXT(output), .help = "write the configuration to FILE (default: standard output)"},
     {"force", AS_FLAG(force), .help = "overwrite the output file if it exists"},
     {0}};
 
@@ -173,20 +175,17 @@ static unsigned long long rows_read(const struct guess *g)
     return g->retrieval ? (unsigned long long)g->rows : g->rows_seen;
 }
 
-static enum status write_top(struct guess *g, const struct args *a,
-                             struct error *err)
+static enum status write_top(struct guess *g, const struct args *a, struct error *err)
 {
     const char *from = a->paddlerec ? a->paddlerec : a->easyrec;
     if (from && !g->rows_seen)
         g->origin = arena_printf(g->arena, "Drafted by mtps init from %s.", from);
     else
-        g->origin = arena_printf(
-            g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
-            g->whole || g->retrieval ? "all " : "a sample of ", rows_read(g),
-            g->data.train.files.v[0], a->paddlerec ? " and from " : "",
-            a->paddlerec ? a->paddlerec : "");
-    g->command =
-        arena_printf(g->arena, "mtps train -c %s", shell_word(a->output ? a->output : "FILE").text);
+        g->origin =
+            arena_printf(g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
+                         g->whole || g->retrieval ? "all " : "a sample of ", rows_read(g), g->data.train.files.v[0],
+                         a->paddlerec ? " and from " : "", a->paddlerec ? a->paddlerec : "");
+    g->command = arena_printf(g->arena, "mtps train -c %s", shell_word(a->output ? a->output : "FILE").text);
     return g->origin && g->command ? ST_OK : mem_error(err, "draft", 0);
 }
 
@@ -214,8 +213,10 @@ static enum status check_output(const struct args *a, struct error *err)
 {
     if (!a->output || !file_exists(a->output)) return ST_OK;
     if (a->feed && file_is_same(a->output, a->feed))
-        return error_set(err, ST_CANTCREATE, "%s: the draft includes this file, so it cannot replace it; "
-                                             "name another file with -o", a->output);
+        return error_set(err, ST_CANTCREATE,
+                         "%s: the draft includes this file, so it cannot replace it; "
+                         "name another file with -o",
+                         a->output);
     if (is_among(a->output, &a->files) || is_among(a->output, &a->actions) || is_among(a->output, &a->eval)) {
         error_set(err, ST_CANTCREATE, "%s: writing the draft would overwrite this data file", a->output);
         return error_hint(err, ST_CANTCREATE, "name another file with -o");
@@ -225,8 +226,7 @@ static enum status check_output(const struct args *a, struct error *err)
     return error_hint(err, ST_CANTCREATE, "use --force to overwrite it");
 }
 
-static enum status write_output(const struct args *a, const char *text,
-                                struct error *err)
+static enum status write_output(const struct args *a, const char *text, struct error *err)
 {
     if (a->output) return file_write_atomic(a->output, text, strlen(text), err);
     if (fputs(text, stdout) < 0 || fflush(stdout) != 0) return terminal_not_written(err);
@@ -239,8 +239,10 @@ static void suggest_event(const struct guess_retrieval *r)
     for (size_t i = 0; i < r->event_context.n; i++) {
         const struct guess_column *c = r->event_context.v[i];
         if (c->distinct > GUESS_BEHAVIOURS) continue;
-        log_line(LOG_INFO, "init", "all events count alike; if '%s' tells their kinds apart, such as views and purchases, "
-                 "name it with --event", c->name);
+        log_line(LOG_INFO, "init",
+                 "all events count alike; if '%s' tells their kinds apart, such as views and purchases, "
+                 "name it with --event",
+                 c->name);
         return;
     }
 }
@@ -257,8 +259,8 @@ static void tell_of_log(const struct guess_retrieval *r)
     else
         log_line(LOG_INFO, "init", "no column orders a user's events; if one does, name it with --time COLUMN");
     if (r->goal)
-        log_line(LOG_INFO, "init", "'%s' is the kind of event, and the goal is '%s', because %s",
-                 r->event.column->name, r->goal->value, r->goal_why);
+        log_line(LOG_INFO, "init", "'%s' is the kind of event, and the goal is '%s', because %s", r->event.column->name,
+                 r->goal->value, r->goal_why);
     else
         suggest_event(r);
     if (r->goal && r->goal->rows < FEED_TASK_ROWS)
@@ -281,8 +283,7 @@ static void tell(const struct args *a, struct guess *g)
     if (g->retrieval) tell_of_log(g->retrieval);
     if (g->impressions) impressions_tell_roles(g);
     if (!a->paddlerec && !a->easyrec) times_tell(g);
-    for (size_t k = 0; k < g->n_tasks && g->picked; k++)
-        labels = guess_append(g, labels, ", ", g->tasks[k].name);
+    for (size_t k = 0; k < g->n_tasks && g->picked; k++) labels = guess_append(g, labels, ", ", g->tasks[k].name);
     if (labels) log_line(LOG_INFO, "init", "the labels are %s; --label names others", labels);
     for (size_t i = 0; i < g->n_columns; i++) {
         const struct guess_column *c = &g->columns[i];
@@ -292,7 +293,11 @@ static void tell(const struct args *a, struct guess *g)
             log_line(LOG_WARN, "init", "dropped column '%s' as a %s; --ids keeps it", c->name, c->why);
         if (c->why == guess_outcome) outcomes = guess_append(g, outcomes, ", ", c->name);
     }
-    if (outcomes) log_line(LOG_INFO, "init", "dropped columns that are named like outcomes: %s; --ids COLUMN keeps one as a feature, and --label COLUMN predicts it", outcomes);
+    if (outcomes)
+        log_line(
+            LOG_INFO, "init",
+            "dropped columns that are named like outcomes: %s; --ids COLUMN keeps one as a feature, and --label COLUMN predicts it",
+            outcomes);
     if (a->paddlerec || a->easyrec) import_tell_lost(g);
     commas_warn_of_labels(g);
     if (!a->easyrec) guess_warn_of_versions(g);
@@ -304,10 +309,9 @@ static void tell(const struct args *a, struct guess *g)
                  log_remedy("TEST_ROWS", "pass --eval FILE to get final metrics"));
     char done[128] = "imported";
     if (g->rows_seen || !(a->paddlerec || a->easyrec))
-        snprintf(done, sizeof done, "inspected %llu rows: %zu columns (%zu dropped),",
-                 rows_read(g), g->n_columns + g->hidden.n, n_left_out);
-    log_line(LOG_INFO, "init", "%s %zu task%s%s%s", done, n_tasks,
-             n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
+        snprintf(done, sizeof done, "inspected %llu rows: %zu columns (%zu dropped),", rows_read(g),
+                 g->n_columns + g->hidden.n, n_left_out);
+    log_line(LOG_INFO, "init", "%s %zu task%s%s%s", done, n_tasks, n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
     if (!g->features) guess_tell_left_out(g);
     const char *next = guess_print(g, "%s%s", a->output ? "" : "save the draft with -o FILE, then run ", g->command);
@@ -322,8 +326,7 @@ static enum status check_draft(const char *text, struct error *err)
     enum status st = settings_load_unsaved(text, "draft", &s, err);
     if (st != ST_OK) return error_wrap(err, st, "the drafted configuration is invalid");
     st = schema_check(s, &unread, err);
-    if (st != ST_OK)
-        error_wrap(err, st, "the drafted configuration does not match the data");
+    if (st != ST_OK) error_wrap(err, st, "the drafted configuration does not match the data");
     mem_free(unread);
     settings_destroy(s);
     return st;
@@ -393,7 +396,8 @@ int cmd_init(int argc, char **argv)
     launcher_hide_from_children(); /* each trial run trains by itself */
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK && a.easyrec && a.paddlerec) {
-        log_line(LOG_WARN, "init", "--from-paddlerec has no effect, because --from-easyrec is given too; give only one");
+        log_line(LOG_WARN, "init",
+                 "--from-paddlerec has no effect, because --from-easyrec is given too; give only one");
         a.paddlerec = NULL;
     }
     if (st == ST_OK) st = a.feed ? run_step(&a, &err) : run(&a, &err);

@@ -12,6 +12,7 @@
 #include "data/feature/values/spelling.h"
 #include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_text_rows.h"
+#include "data/raw/schema_check.h"
 
 enum {
     LEAST_ROWS = 256,  /* rows examined if data.decimal or data.dates is unset, so that one odd value cannot decide */
@@ -30,6 +31,7 @@ struct evidence {
     bool has_fraction_as_id, has_whole_as_id; /* an id has a comma: with a fraction as in 4,5, or whole as in 4,0 */
     bool has_grouped_id, has_dotted_code;     /* some id has a thousands point (4.804); some id another point (1.10) */
     bool has_semicolons;                      /* semicolons separate the file's cells */
+    char delimiter;                           /* the first byte of what separates them, or 0 */
     /* Both flags are about the columns that have an ambiguous number such as 2.375. has_proof_beside_open: one of
      * them also has a number that proves the decimal sign. has_thousands: one of them has no such proof, but has
      * small whole numbers such as 7, which suggests that 2.375 means 2375. */
@@ -57,8 +59,8 @@ struct raw_spelling {
     struct text *texts;
     struct buffer *rooms;
     struct arena arena;
-    /* The first translator, from which those of other threads were made. Its `lock` and `known` cache the evidence
-     * of recent files, so that a file is examined once for all its ranges. */
+    /* The first translator, from which those of other threads were made. Under its `lock` it caches the evidence of
+     * recent files and of the first training file, so that a file is examined once for all its ranges. */
     struct raw_spelling *origin;
     pthread_mutex_t lock;
     struct known_probe {
@@ -66,6 +68,8 @@ struct raw_spelling {
         struct evidence evidence;
     } known[KNOWN_PROBES];
     size_t n_known;
+    struct evidence training;
+    bool knows_training;
 };
 
 static bool is_table(const struct raw_form *form)
@@ -254,6 +258,7 @@ static enum status read_evidence(const struct raw_kind_spec *spec, enum aspect a
     for (size_t i = 0; i < spec->want->n; i++) add_column(&columns[i], out);
     if (by_column) keep_open_columns(columns, spec->want->n, out);
     out->has_semicolons = st == ST_OK && is_separated_by(spec->form, rows, ";");
+    if (st == ST_OK && is_table(spec->form)) out->delimiter = *raw_text_rows_delimiter(rows);
     if (rows) kind->destroy(rows);
     mem_free(columns);
     return st;
@@ -400,6 +405,36 @@ static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e
            (!e->has_thousands && !s->configured->matches_spelling);
 }
 
+/* Returns the evidence of the first training file, which is empty if that cannot be read. */
+static struct evidence training_evidence(const struct raw_spelling *s, const struct settings *cfg)
+{
+    struct raw_spelling *o = s->origin;
+    struct error ignored;
+    pthread_mutex_lock(&o->lock);
+    if (!o->knows_training && schema_can_read_header(cfg, &cfg->data.train) &&
+        probe_first(&cfg->data.train, &o->training, &ignored) != ST_OK)
+        o->training = (struct evidence){0};
+    o->knows_training = true;
+    const struct evidence e = o->training;
+    pthread_mutex_unlock(&o->lock);
+    return e;
+}
+
+/* Whether the file has the delimiter of the files from which the model has its decimal sign. A detected delimiter
+ * is not stored, so the first training file shows it, or else the configuration. A hot start may have inherited its
+ * sign from files of another kind, so in training that file must also prove the sign. */
+static bool has_training_delimiter(const struct raw_spelling *s, const struct evidence *e)
+{
+    const struct settings *cfg = source_settings(s->want->source);
+    const bool is_named = s->want->source->named.given;
+    const struct evidence training = training_evidence(s, cfg);
+    if (!training.delimiter)
+        return is_named && source_delimiter_is_given(&cfg->data.train) && e->delimiter == *cfg->data.train.delimiter;
+    const enum decimal_sign proven = proven_sign(&training);
+    return training.delimiter == e->delimiter &&
+           (proven == s->configured->decimal || (is_named && proven == DECIMAL_OPEN));
+}
+
 /* Finds the file's decimal sign. Returns NULL, or else why it is in doubt. */
 static const char *find_sign(const struct raw_spelling *s, const struct evidence *e, enum decimal_sign *sign)
 {
@@ -417,7 +452,8 @@ static const char *find_sign(const struct raw_spelling *s, const struct evidence
                    : NULL;
     }
     const bool has_comma = key == DECIMAL_COMMA;
-    if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s))
+    if (has_no_proof && forms[FORM_POINT_OPEN] == has_comma && forms[FORM_COMMA_OPEN] != has_comma && may_differ(s) &&
+        !has_training_delimiter(s, e))
         return "the file's delimiter suggests another sign than that of the training files";
     /* A number that proves a decimal point in one column does not settle what 2.375 means in another column. Files
      * that use the point as a thousands separator often still have real decimal points in some column, such as a

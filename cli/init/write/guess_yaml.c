@@ -32,14 +32,12 @@ static void write_head(const struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
 }
 
-static const char *const formats[] = {"csv",    "tsv",    "slot", "jsonl",
-                                      "libsvm", "libffm", "vw",   "aliccp"};
+static const char *const formats[] = {"csv", "tsv", "slot", "jsonl", "libsvm", "libffm", "vw", "aliccp"};
 
 /* Whether the reader would miss the delimiter if the draft did not give it. */
 static bool needs_delimiter(const struct source_cfg *s)
 {
-    return s->format != SOURCE_SLOT && !source_names_values(s->format) &&
-           !source_delimiter_is_open(s) &&
+    return s->format != SOURCE_SLOT && !source_names_values(s->format) && !source_delimiter_is_open(s) &&
            strcmp(s->delimiter, s->format == SOURCE_TSV ? "\t" : ",") != 0;
 }
 
@@ -49,50 +47,35 @@ static void write_format(const struct guess *g, struct buffer *b)
     const struct slot_cfg *slot = &g->data.slot;
     buffer_printf(b, "  format: %s\n", formats[s->format]);
     if (s->format == SOURCE_SLOT) {
-        buffer_printf(b, "  slot: {order: %s",
-                      slot->order == SLOT_NAME_FIRST ? "name_first" : "value_first");
-        if (strcmp(slot->separator, " ") != 0)
-            text_entry(b, ", separator: ", slot->separator, "");
+        buffer_printf(b, "  slot: {order: %s", slot->order == SLOT_NAME_FIRST ? "name_first" : "value_first");
+        if (strcmp(slot->separator, " ") != 0) text_entry(b, ", separator: ", slot->separator, "");
         if (slot->fixed.n) text_list(b, ", fixed: ", &slot->fixed, 10, "");
         buffer_puts(b, "}\n");
         return;
     }
     if (s->format == SOURCE_JSONL) return;
     bool named = source_names_values(s->format);
-    if (needs_delimiter(s)) text_entry(b, "  delimiter: ", s->delimiter, "\n");
-    if (named ? s->columns.n > 0 : g->names_listed)
-        text_list(b, "  columns: ", &s->columns, 12, "\n");
+    if (needs_delimiter(s) || source_has_commas_twice(s)) text_entry(b, "  delimiter: ", s->delimiter, "\n");
+    if (named ? s->columns.n > 0 : g->names_listed) text_list(b, "  columns: ", &s->columns, 12, "\n");
 }
 
 static void write_reading(const struct guess *g, struct buffer *b)
 {
     const struct source_cfg *s = &g->data.train;
-    if (s->trim)
-        buffer_puts(b,
-                    "  trim: true                      # strip spaces around values\n");
+    if (s->trim) buffer_puts(b, "  trim: true                      # strip spaces around values\n");
     const struct values_cfg *values = &g->data.values;
-    if (s->encoding != ENCODING_UTF8)
-        buffer_printf(b, "  encoding: %s\n", guess_encodings[s->encoding]);
+    if (s->encoding != ENCODING_UTF8) buffer_printf(b, "  encoding: %s\n", guess_encodings[s->encoding]);
     if (s->quotes == QUOTES_NONE)
-        buffer_puts(
-            b, "  quotes: none                    # quotes are ordinary characters\n");
+        buffer_puts(b, "  quotes: none                    # quotes are ordinary characters\n");
     if (s->backslash) buffer_puts(b, "  backslash: true                 # \\\" is a quote inside a value\n");
-    if (s->short_rows)
-        buffer_puts(
-            b,
-            "  short_rows: true                # rows may omit trailing empty values\n");
-    if (wrapped_columns_exist(g))
-        buffer_puts(b, "  typed_values: unwrapped         # [12.7] is read as 12.7\n");
+    if (s->short_rows) buffer_puts(b, "  short_rows: true                # rows may omit trailing empty values\n");
+    if (wrapped_columns_exist(g)) buffer_puts(b, "  typed_values: unwrapped         # [12.7] is read as 12.7\n");
     if (values->decimal != DECIMAL_OPEN)
-        buffer_printf(b, "  decimal: %s\n",
-                      values->decimal == DECIMAL_COMMA ? "comma" : "point");
+        buffer_printf(b, "  decimal: %s\n", values->decimal == DECIMAL_COMMA ? "comma" : "point");
     if (values->dates != DATES_OPEN)
-        buffer_printf(b, "  dates: %s\n",
-                      values->dates == DATES_DAY_FIRST ? "day_first" : "month_first");
+        buffer_printf(b, "  dates: %s\n", values->dates == DATES_DAY_FIRST ? "day_first" : "month_first");
     if (s->missing.n > 1) {
-        text_comment(
-            b, 2,
-            "These strings occur in numeric columns and are read as missing values.");
+        text_comment(b, 2, "These strings occur in numeric columns and are read as missing values.");
         text_list(b, "  missing: ", &s->missing, 12, "\n");
     }
 }
@@ -104,8 +87,7 @@ static void write_backslash(const struct source_cfg *s, const struct source_cfg 
 }
 
 /* Evaluation files inherit the form of the training files. */
-static void write_own_form(const struct source_cfg *s, const struct source_cfg *train,
-                           struct buffer *b)
+static void write_own_form(const struct source_cfg *s, const struct source_cfg *train, struct buffer *b)
 {
     if (s->encoding != train->encoding) buffer_printf(b, ", encoding: %s", guess_encodings[s->encoding]);
     write_backslash(s, train, b);
@@ -115,8 +97,7 @@ static void write_own_form(const struct source_cfg *s, const struct source_cfg *
         text_entry(b, ", delimiter: ", s->delimiter, "");
 }
 
-static void write_source(struct guess *g, const char *key,
-                         const struct source_cfg *s, struct buffer *b)
+static void write_source(struct guess *g, const char *key, const struct source_cfg *s, struct buffer *b)
 {
     const char *usable = g->retrieval ? g->retrieval->usable : NULL, *where = s->where.text;
     if (usable) {
@@ -125,8 +106,7 @@ static void write_source(struct guess *g, const char *key,
     }
     buffer_printf(b, "  %s: {", key);
     if (s->command.n) text_list(b, "command: ", &s->command, 12, "");
-    if (!source_is_command(s))
-        text_list(b, s->command.n ? ",\n    files: " : "files: ", &s->files, 12, "");
+    if (!source_is_command(s)) text_list(b, s->command.n ? ",\n    files: " : "files: ", &s->files, 12, "");
     if (g->names_listed && s->header) buffer_puts(b, ", header: true");
     write_own_form(s, &g->data.train, b);
     if (s->skip_lines) buffer_printf(b, ", skip_lines: %zu", s->skip_lines);
@@ -150,12 +130,10 @@ static void write_joins(const struct guess *g, struct buffer *b)
                 text_entry(b, ", delimiter: ", j->source.delimiter, "");
             buffer_printf(b, ", header: %s", j->source.header ? "true" : "false");
         }
-        if (j->source.skip_lines)
-            buffer_printf(b, ", skip_lines: %zu", j->source.skip_lines);
+        if (j->source.skip_lines) buffer_printf(b, ", skip_lines: %zu", j->source.skip_lines);
         buffer_printf(b, ", encoding: %s", guess_encodings[j->source.encoding]);
         write_backslash(&j->source, &g->data.train, b);
-        if (g->join_listed[i])
-            text_list(b, ",\n       columns: ", &j->source.columns, 12, "");
+        if (g->join_listed[i]) text_list(b, ",\n       columns: ", &j->source.columns, 12, "");
         buffer_puts(b, "}\n");
     }
 }
@@ -164,8 +142,9 @@ static void write_valid(const struct guess *g, struct buffer *b)
 {
     if (!g->valid_where && !(g->valid_fraction > 0)) return;
     text_comment(b, 2, "Validation rows: held out from training%s.",
-                 g->plan.patience ? " and used for early stopping"
-                 : g->plan.calibrated ? " and used for calibration" : "");
+                 g->plan.patience     ? " and used for early stopping"
+                 : g->plan.calibrated ? " and used for calibration"
+                                      : "");
     if (g->valid_where) {
         text_entry(b, "  valid: {where: ", g->valid_where, "}\n");
     } else {
@@ -198,8 +177,7 @@ static void write_data(struct guess *g, struct buffer *b)
     write_source(g, "train", &g->data.train, b);
     if (g->split_note && !g->data.holdout.text)
         text_comment(b, 2,
-                     g->data.eval.files.n ? "Evaluation rows, for the final metrics: %s."
-                                          : "data.eval is not set: %s.",
+                     g->data.eval.files.n ? "Evaluation rows, for the final metrics: %s." : "data.eval is not set: %s.",
                      g->split_note);
     if (g->data.eval.files.n) write_source(g, "eval", &g->data.eval, b);
     if (g->data.holdout.text) {
@@ -211,13 +189,10 @@ static void write_data(struct guess *g, struct buffer *b)
     }
     write_valid(g, b);
     if (g->group) {
-        text_comment(
-            b, 2,
-            g->retrieval
-                ? "The session or basket. It groups the rows for the metrics of ranking tasks."
-            : has_lists(g)
-                ? "The list: rows that were shown together, and are ranked against one another."
-                : "GAUC groups the rows by this column and averages the AUC of the groups.");
+        text_comment(b, 2,
+                     g->retrieval   ? "The session or basket. It groups the rows for the metrics of ranking tasks."
+                     : has_lists(g) ? "The list: rows that were shown together, and are ranked against one another."
+                                    : "GAUC groups the rows by this column and averages the AUC of the groups.");
         text_entry(b, "  group: ", g->group, "\n");
     }
     if (g->impressions) impressions_write_roles(g, b);
@@ -234,8 +209,8 @@ static void write_tables(struct guess *g, struct buffer *b)
     enum { MOST_LISTED = 100 }; /* beyond, all tables restart */
     /* A draft with counters is meant to be followed, perhaps for months. */
     const char *evict = g->plan.counters
-        ? guess_print(g, "evict: {each_epoch: true, unseen: %s}", drafted_counters_memory(g))
-        : "evict: {each_epoch: true}";
+                            ? guess_print(g, "evict: {each_epoch: true, unseen: %s}", drafted_counters_memory(g))
+                            : "evict: {each_epoch: true}";
     const struct guess_plan *p = &g->plan;
     size_t n_rare = 0;
     for (size_t i = 0; p->reset && i < g->n_columns; i++) n_rare += guess_has_rare_ids(g, &g->columns[i]);
@@ -249,8 +224,8 @@ static void write_tables(struct guess *g, struct buffer *b)
                      "Tables with each_epoch restart in every epoch, because their ids have few "
                      "examples each and later epochs would memorise the labels. A hot start keeps "
                      "the embeddings that it loads.");
-    buffer_printf(b, "  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
-                  p->table ? p->table : "default", p->dim, p->table_optimizer);
+    buffer_printf(b, "  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}", p->table ? p->table : "default", p->dim,
+                  p->table_optimizer);
     if (p->l2) buffer_printf(b, ", l2: %s", p->l2);
     if (n_rare > MOST_LISTED) buffer_printf(b, ",\n    %s", evict);
     buffer_puts(b, "}\n");
@@ -263,7 +238,8 @@ static void write_tables(struct guess *g, struct buffer *b)
             keys = guess_append(g, keys, ", ", guess_print(g, "optimizer: {%s}", p->item_optimizer));
         }
         if (guess_is_embedded(g, c) && guess_vector_size(g, c).width) {
-            text_comment(b, 2, "Each step hides some of these ids, so the model learns to score a new one by its vector.");
+            text_comment(b, 2,
+                         "Each step hides some of these ids, so the model learns to score a new one by its vector.");
             keys = guess_append(g, keys, ", ", "id_dropout: 0.2");
         }
         if (keys) text_entry(b, "  ", guess_feature_name(g, c), guess_print(g, ": {%s}\n", keys));
@@ -272,15 +248,15 @@ static void write_tables(struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
 }
 
-static void write_task(const struct guess *g, const struct guess_task *t,
-                       struct buffer *b)
+static void write_task(const struct guess *g, const struct guess_task *t, struct buffer *b)
 {
-    static const char *const losses[] = {
-        [LOSS_MSE] = "mse", [LOSS_HUBER] = "huber", [LOSS_LOG_MSE] = "log_mse"};
+    static const char *const losses[] = {[LOSS_MSE] = "mse", [LOSS_HUBER] = "huber", [LOSS_LOG_MSE] = "log_mse"};
     if (t->note) text_comment(b, 2, "%s", t->note);
     const double for_lists = list_weights_factor_of_amount(g, t);
     if (for_lists > 1)
-        text_comment(b, 2, "This task has no loss within lists. To make up for that, it gets %g times the usual `weight`.", for_lists);
+        text_comment(b, 2,
+                     "This task has no loss within lists. To make up for that, it gets %g times the usual `weight`.",
+                     for_lists);
     text_entry(b, "  ", t->name, ": ");
     text_entry(b, "{label: ", t->label, "");
     if (t->present) text_entry(b, ", present: ", t->present, "");
@@ -304,31 +280,26 @@ static void write_task(const struct guess *g, const struct guess_task *t,
     else if (t->labelled)
         buffer_printf(b, "    # values from %g to %g, mean %.4g", t->low, t->high, mean);
     if (t->labelled && t->labelled < g->rows_seen)
-        buffer_printf(b, ", missing in %llu inspected rows",
-                      (unsigned long long)(g->rows_seen - t->labelled));
+        buffer_printf(b, ", missing in %llu inspected rows", (unsigned long long)(g->rows_seen - t->labelled));
     buffer_puts(b, "\n");
 }
 
 static void write_tasks(const struct guess *g, struct buffer *b)
 {
     buffer_puts(b, "tasks:\n");
-    if (g->picked)
-        text_comment(
-            b, 2, "No --label was given. Each label below was chosen because it is %s.",
-            g->picked);
-    if (g->plan.weighs_tasks)
-        text_comment(b, 2, "Rare labels get a weight, so that the shared layers learn them too.");
+    if (g->picked) text_comment(b, 2, "No --label was given. Each label below was chosen because it is %s.", g->picked);
+    if (g->plan.weighs_tasks) text_comment(b, 2, "Rare labels get a weight, so that the shared layers learn them too.");
     if (g->plan.own_dim) text_comment(b, 2, "With own_dim, each task has a bias for each id.");
     if (g->plan.list_weight > 0)
         text_comment(b, 2,
                      "list_weight adds a loss for the order within each list. A smaller one "
                      "gives a better log loss (docs/serve/ranking.md).%s",
                      g->plan.interactions.n ? " Each `weight` is divided by 1 + the largest list_weight, so that "
-                                              "the embeddings get gradients of the usual size." : "");
+                                              "the embeddings get gradients of the usual size."
+                                            : "");
     for (size_t k = 0; k < g->n_tasks; k++) write_task(g, &g->tasks[k], b);
     for (size_t k = 0; k < g->n_idle; k++)
-        text_comment(b, 2, "No task for %.80s: this label is %g in every row.",
-                     g->idle[k].name, g->idle[k].low);
+        text_comment(b, 2, "No task for %.80s: this label is %g in every row.", g->idle[k].name, g->idle[k].low);
     buffer_puts(b, "\n");
 }
 
@@ -348,13 +319,13 @@ static void write_model(struct guess *g, struct buffer *b)
         text_list(b, "  interactions: ", &p->interactions, 4, "\n");
     }
     if (p->members)
-        buffer_printf(b, "  members: %zu                      # an ensemble, which costs little on small data\n", p->members);
+        buffer_printf(b, "  members: %zu                      # an ensemble, which costs little on small data\n",
+                      p->members);
     if (p->blocks) buffer_printf(b, "  blocks:\n%s", p->blocks);
     if (p->user_tower) buffer_printf(b, "  user: %s\n", p->user_tower);
     if (p->item_tower) buffer_printf(b, "  item: %s\n", p->item_tower);
     if (p->temperature) buffer_printf(b, "  temperature: %s\n", p->temperature);
-    if (p->wide_optimizer && !p->wide)
-        buffer_printf(b, "  wide: {optimizer: {%s}}\n", p->wide_optimizer);
+    if (p->wide_optimizer && !p->wide) buffer_printf(b, "  wide: {optimizer: {%s}}\n", p->wide_optimizer);
     if (g->trial_note) text_comment(b, 2, "%s", g->trial_note);
     if (p->expert && p->bottom && p->own)
         text_comment(b, 2,
@@ -391,8 +362,7 @@ static void write_model(struct guess *g, struct buffer *b)
     }
     if (p->funnel) {
         buffer_puts(b, "  funnel: [");
-        for (size_t k = 0; k < g->n_tasks; k++)
-            text_entry(b, k ? ", " : "", g->tasks[k].name, "");
+        for (size_t k = 0; k < g->n_tasks; k++) text_entry(b, k ? ", " : "", g->tasks[k].name, "");
         buffer_puts(b, "]\n");
     }
     buffer_puts(b, "\n");
@@ -412,8 +382,7 @@ static void write_early_stop(const struct guess *g, struct buffer *b)
         text_scalar(b, g->tasks[first].name);
     else
         buffer_puts(b, "mean");
-    buffer_printf(b, ", metric: %s, patience: %zu}\n", binary ? "logloss" : "rmse",
-                  g->plan.patience);
+    buffer_printf(b, ", metric: %s, patience: %zu}\n", binary ? "logloss" : "rmse", g->plan.patience);
 }
 
 static void write_train(const struct guess *g, struct buffer *b)
@@ -423,8 +392,7 @@ static void write_train(const struct guess *g, struct buffer *b)
         buffer_puts(b, "train:\n  batch_size: auto\n");
     else
         buffer_printf(b, "train:\n  batch_size: %zu\n", p->batch_size);
-    if (p->warmup_steps && !p->schedule)
-        buffer_printf(b, "  schedule: {warmup_steps: %s}\n", p->warmup_steps);
+    if (p->warmup_steps && !p->schedule) buffer_printf(b, "  schedule: {warmup_steps: %s}\n", p->warmup_steps);
     buffer_printf(b, "  epochs: %s\n", p->epochs);
     if (p->reset) buffer_puts(b, "  continued_epochs: 1    # a daily hot start learns all new rows once\n");
     if (p->max_steps) buffer_printf(b, "  max_steps: %s\n", p->max_steps);

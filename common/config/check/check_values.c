@@ -49,13 +49,25 @@ bool source_values_are_unwrapped(const struct settings *s)
     return typed && !strcmp(typed->text, "unwrapped");
 }
 
+bool source_delimiter_is_given(const struct source_cfg *source)
+{
+    const struct settings *s = source_settings(source);
+    char key[128];
+    snprintf(key, sizeof key, "%s.delimiter", source->key);
+    return source->format != SOURCE_CSV || config_given(s, key) || config_given(s, "data.delimiter");
+}
+
+bool source_has_commas_twice(const struct source_cfg *source)
+{
+    return source->format == SOURCE_CSV && source->values && source->values->decimal == DECIMAL_COMMA &&
+           !strcmp(source->delimiter, ",");
+}
+
 bool source_delimiter_is_open(const struct source_cfg *source)
 {
     const struct settings *s = source_settings(source), *draft = source_draft(source);
     if (!s) return draft && !draft->data.train.delimiter;
-    char key[128];
-    snprintf(key, sizeof key, "%s.delimiter", source->key);
-    return source->format == SOURCE_CSV && !config_given(s, key) && !config_given(s, "data.delimiter");
+    return !source_delimiter_is_given(source) || source_has_commas_twice(source);
 }
 
 void check_values(struct settings *s)

@@ -5,8 +5,8 @@
 #include "common/config/needs/need.h"
 
 static const char *const formats[] = {"csv", "tsv", "slot", "jsonl", "libsvm", "libffm", "vw", "aliccp", NULL};
-static const char *const encodings[] = {"utf-8", "latin1", "utf-16",    "cp1252", "cp1250", "cp1251",
-                                        "gbk",   "big5",   "shift-jis", "euc-kr", "cp936",  NULL};
+static const char *const encodings[] = {"utf-8", "latin1",    "utf-16", "cp1252", "cp1250",  "cp1251", "gbk",
+                                        "big5",  "shift-jis", "euc-kr", "cp936",  "gb18030", "gb2312", NULL};
 static const char *const readings[] = {"as_written", "normalized", NULL};
 static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
@@ -33,15 +33,16 @@ static const struct option reading_rows[] = {
              "If `columns` is also set, that line is skipped."},
     {"delimiter", OPTION_STRING, .def_text = "a comma for csv, a tab for tsv", AT(source_cfg, delimiter),
      .flags = OPTION_NOT_EMPTY, .needs = {NEED_CSV_FILES},
-     .help = "Field delimiter: one or more characters. Without this key, a csv file's header "
-             "may also show that it has tabs, semicolons or bars."},
+     .help = "Field delimiter: one or more characters. Without this key, or if it is a comma as data.decimal is, "
+             "a csv file's header may also show that it has tabs, semicolons or bars."},
     {"skip_lines", OPTION_COUNT, .def = "0", .max = 1e6, .unit = "lines", AT(source_cfg, skip_lines),
      .help = "Lines to skip at the start of every file."},
     {"trim", OPTION_BOOL, .def = "false", AT(source_cfg, trim),
      .help = "Removes leading and trailing whitespace from every value of csv, tsv and slot."},
     {"encoding", OPTION_ENUM, .def = "utf-8", .names = encodings, AT(source_cfg, encoding),
      .help = "Character encoding. UTF-16 with a byte order mark is detected regardless of this "
-             "key. CSV files from Excel are usually cp1252 in western locales and gbk, or cp936, in China."},
+             "key. CSV files from Excel are usually cp1252 in western locales and gbk in China. "
+             "cp936, gb18030 and gb2312 are other names of gbk, which reads the characters of all three."},
     {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles, AT(source_cfg, quotes), .needs = {NEED_CSV_FILES},
      .help = "Quoting in csv and tsv. double: a value may be enclosed in double quotes. none: "
              "a quote is an ordinary character, as in Hive and MySQL exports and in most logs."},

@@ -19,17 +19,15 @@ struct reading {
 
 static const char *article(enum option_type type)
 {
-    bool none = type == OPTION_BOOL || type == OPTION_ENUM || type == OPTION_BYTES ||
-                type == OPTION_NOTHING;
+    bool none = type == OPTION_BOOL || type == OPTION_ENUM || type == OPTION_BYTES || type == OPTION_NOTHING;
     return none ? "" : "a ";
 }
 
-enum status read_wrong_type(const struct option *o, const char *path, const struct node *value,
-                            struct error *err)
+enum status read_wrong_type(const struct option *o, const char *path, const struct node *value, struct error *err)
 {
     char what[160];
-    config_fail(err, value->at, "%s: expected %s%s, not %s", path, article(o->type),
-                option_type_text(o), node_describe(value, what, sizeof what));
+    config_fail(err, value->at, "%s: expected %s%s, not %s", path, article(o->type), option_type_text(o),
+                node_describe(value, what, sizeof what));
     return error_hint(err, ST_USAGE, "see 'mtps config explain %s'", path);
 }
 
@@ -48,8 +46,8 @@ static enum status check_range(const struct reading *r, const struct node *value
     option_range_text(o, range, sizeof range);
     /* That text leaves out a huge upper limit. */
     if (!low && o->max >= 1e15) snprintf(range, sizeof range, "at most %.15g", o->max);
-    config_fail(r->err, value->at, "%s: %s is out of range: expected %s%s%s", r->path, value->text,
-                range, o->unit ? " " : "", o->unit ? o->unit : "");
+    config_fail(r->err, value->at, "%s: %s is out of range: expected %s%s%s", r->path, value->text, range,
+                o->unit ? " " : "", o->unit ? o->unit : "");
     return error_hint(r->err, ST_USAGE, "see 'mtps config explain %s'", r->path);
 }
 
@@ -72,20 +70,17 @@ static enum status read_count(const struct reading *r, const struct node *value,
 static enum status read_real(const struct reading *r, const struct node *value, double *out)
 {
     double x;
-    if (value->kind != NODE_SCALAR || !value->plain || !number_real(value->text, &x))
-        return wrong(r, value);
+    if (value->kind != NODE_SCALAR || !value->plain || !number_real(value->text, &x)) return wrong(r, value);
     TRY(check_range(r, value, x));
     *out = x;
     return ST_OK;
 }
 
-static enum status read_share(const struct reading *r, const struct node *value, double *out,
-                              bool *percent)
+static enum status read_share(const struct reading *r, const struct node *value, double *out, bool *percent)
 {
     double x;
     bool is_percent;
-    if (value->kind != NODE_SCALAR || !number_share(value->text, &x, &is_percent))
-        return wrong(r, value);
+    if (value->kind != NODE_SCALAR || !number_share(value->text, &x, &is_percent)) return wrong(r, value);
     TRY(check_range(r, value, x));
     bool counts = r->o->type == OPTION_COUNT_OR_SHARE;
     if (counts && (is_percent ? x > 1 : x != (double)(uint64_t)x)) return wrong(r, value);
@@ -112,8 +107,7 @@ static enum status read_seconds(const struct reading *r, const struct node *valu
     return ST_OK;
 }
 
-static enum status read_period(const struct reading *r, const struct node *value,
-                               struct every_cfg *out)
+static enum status read_period(const struct reading *r, const struct node *value, struct every_cfg *out)
 {
     struct every_cfg every = {0};
     size_t n = value->kind == NODE_LIST ? value->n : 1;
@@ -127,8 +121,7 @@ static enum status read_period(const struct reading *r, const struct node *value
     return ST_OK;
 }
 
-static enum status read_sizes(const struct reading *r, const struct node *value,
-                              struct sizes_cfg *out)
+static enum status read_sizes(const struct reading *r, const struct node *value, struct sizes_cfg *out)
 {
     if (value->kind != NODE_LIST) return wrong(r, value);
     size_t *v = arena_take(r->arena, value->n, sizeof *v);
@@ -154,11 +147,17 @@ static enum status read_bool(const struct reading *r, const struct node *value, 
     return ST_OK;
 }
 
+/* Whether the word is another name of the encoding gbk. */
+static bool means_gbk(const char *word)
+{
+    return !strcmp(word, "cp936") || !strcmp(word, "gb18030") || !strcmp(word, "gb2312");
+}
+
 static enum status read_enum(const struct reading *r, const struct node *value, int *out)
 {
     if (value->kind != NODE_SCALAR) return wrong(r, value);
     const char *const *names = r->o->names;
-    const char *word = !strcmp(value->text, "cp936") ? "gbk" : value->text; /* one encoding with two names */
+    const char *word = means_gbk(value->text) ? "gbk" : value->text;
     size_t n = 0;
     for (; names[n]; n++)
         if (!strcmp(names[n], word)) {
@@ -177,8 +176,7 @@ static enum status read_enum(const struct reading *r, const struct node *value, 
 static enum status check_identifier(const struct reading *r, const struct node *value)
 {
     const char *text = value->text;
-    bool fits = *text && strlen(text) <= MAX_IDENTIFIER && strcmp(text, ".") != 0 &&
-                strcmp(text, "..") != 0;
+    bool fits = *text && strlen(text) <= MAX_IDENTIFIER && strcmp(text, ".") != 0 && strcmp(text, "..") != 0;
     for (const char *c = text; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(r->err, value->at, "%s: '%.60s' is not a valid name", r->path, text);
@@ -195,24 +193,21 @@ static enum status check_string(const struct reading *r, const struct node *valu
     return r->o->flags & OPTION_IDENTIFIER ? check_identifier(r, value) : ST_OK;
 }
 
-static enum status read_string(const struct reading *r, const struct node *value,
-                               const char **out)
+static enum status read_string(const struct reading *r, const struct node *value, const char **out)
 {
     TRY(check_string(r, value));
     *out = value->text;
     return ST_OK;
 }
 
-static enum status read_strings(const struct reading *r, const struct node *value,
-                                struct list_cfg *out)
+static enum status read_strings(const struct reading *r, const struct node *value, struct list_cfg *out)
 {
     if (value->kind == NODE_MAP) return wrong(r, value);
     bool list = value->kind == NODE_LIST;
     if (!list && (r->o->flags & OPTION_COMMAND))
         return command_split(r->arena, value->text, value->at, r->path, out, r->err);
     size_t n = list ? value->n : 1;
-    if (!n && (r->o->flags & OPTION_NOT_EMPTY))
-        return config_fail(r->err, value->at, "%s: the list is empty", r->path);
+    if (!n && (r->o->flags & OPTION_NOT_EMPTY)) return config_fail(r->err, value->at, "%s: the list is empty", r->path);
     const char **v = arena_take(r->arena, n, sizeof *v);
     if (!v) return config_no_memory(r->err);
     for (size_t i = 0; i < n; i++) {
@@ -225,8 +220,7 @@ static enum status read_strings(const struct reading *r, const struct node *valu
     return ST_OK;
 }
 
-static enum status read_pairs(const struct reading *r, const struct node *value,
-                              struct pairs_cfg *out)
+static enum status read_pairs(const struct reading *r, const struct node *value, struct pairs_cfg *out)
 {
     if (value->kind != NODE_MAP) return wrong(r, value);
     *out = (struct pairs_cfg){.key = arena_take(r->arena, value->n + 1, sizeof *out->key),
@@ -245,8 +239,7 @@ static enum status read_pairs(const struct reading *r, const struct node *value,
     return ST_OK;
 }
 
-static enum status read_name(const struct reading *r, const struct node *value,
-                             struct list_cfg *out)
+static enum status read_name(const struct reading *r, const struct node *value, struct list_cfg *out)
 {
     if (value->kind != NODE_SCALAR) {
         wrong(r, value);
@@ -263,8 +256,7 @@ static void put_column(struct buffer *b, const char *name)
 }
 
 /* The list [a, b] is the expression concat(a, '\t', b), so that the settings have one form. */
-static enum status read_columns(const struct reading *r, const struct node *list,
-                                struct text_cfg *out)
+static enum status read_columns(const struct reading *r, const struct node *list, struct text_cfg *out)
 {
     for (size_t i = 0; i < list->n; i++)
         if (list->items[i]->kind != NODE_SCALAR)
@@ -282,15 +274,14 @@ static enum status read_columns(const struct reading *r, const struct node *list
     return out->text ? ST_OK : mem_error(r->err, r->path, list->n);
 }
 
-static enum status read_text(const struct reading *r, const struct node *value,
-                             struct text_cfg *out)
+static enum status read_text(const struct reading *r, const struct node *value, struct text_cfg *out)
 {
-    if (r->o->flags & OPTION_COLUMNS && value->kind == NODE_LIST && value->n > 0)
-        return read_columns(r, value, out);
+    if (r->o->flags & OPTION_COLUMNS && value->kind == NODE_LIST && value->n > 0) return read_columns(r, value, out);
     if (value->kind != NODE_SCALAR) {
         wrong(r, value);
-        return error_hint(r->err, ST_USAGE, "quote an expression that contains ': ', brackets "
-                                            "or braces");
+        return error_hint(r->err, ST_USAGE,
+                          "quote an expression that contains ': ', brackets "
+                          "or braces");
     }
     if (!value->text[strspn(value->text, " \t\n")])
         return config_fail(r->err, value->at, "%s: the expression is empty", r->path);
@@ -300,37 +291,32 @@ static enum status read_text(const struct reading *r, const struct node *value,
 
 /* ---- transforms ---- */
 
-static enum status read_clip(const struct reading *r, const struct node *value,
-                             struct transform_cfg *out)
+static enum status read_clip(const struct reading *r, const struct node *value, struct transform_cfg *out)
 {
     const struct node *limits = value->kind == NODE_MAP ? node_get(value, "clip") : NULL;
     double x[2];
-    if (!limits || value->n != 1 || limits->kind != NODE_LIST || limits->n != 2)
-        goto no_transform;
+    if (!limits || value->n != 1 || limits->kind != NODE_LIST || limits->n != 2) goto no_transform;
     for (size_t i = 0; i < 2; i++)
-        if (limits->items[i]->kind != NODE_SCALAR || !number_real(limits->items[i]->text, x + i))
-            goto no_transform;
+        if (limits->items[i]->kind != NODE_SCALAR || !number_real(limits->items[i]->text, x + i)) goto no_transform;
     if (x[0] >= x[1])
-        return config_fail(r->err, limits->at, "%s: clip: the lower bound must be less than the "
-                                               "upper bound",
+        return config_fail(r->err, limits->at,
+                           "%s: clip: the lower bound must be less than the "
+                           "upper bound",
                            r->path);
     *out = (struct transform_cfg){TRANSFORM_CLIP, x[0], x[1]};
     return ST_OK;
 
 no_transform:
     wrong(r, value);
-    return error_hint(r->err, ST_USAGE,
-                      "transforms are log1p, standardize, minmax and {clip: [low, high]}");
+    return error_hint(r->err, ST_USAGE, "transforms are log1p, standardize, minmax and {clip: [low, high]}");
 }
 
-static enum status read_transforms(const struct reading *r, const struct node *value,
-                                   struct feature_cfg *out)
+static enum status read_transforms(const struct reading *r, const struct node *value, struct feature_cfg *out)
 {
     static const char *const words[] = {"log1p", "standardize", "minmax"};
     size_t n = value->kind == NODE_LIST ? value->n : 1;
     if (n > MAX_TRANSFORMS)
-        return config_fail(r->err, value->at, "%s: at most %d transforms are allowed", r->path,
-                           MAX_TRANSFORMS);
+        return config_fail(r->err, value->at, "%s: at most %d transforms are allowed", r->path, MAX_TRANSFORMS);
     for (size_t i = 0; i < n; i++) {
         const struct node *one = value->kind == NODE_LIST ? value->items[i] : value;
         size_t k = 0;
@@ -350,14 +336,13 @@ static enum status read_transforms(const struct reading *r, const struct node *v
 static enum status read_version(const struct reading *r, const struct node *value, size_t *out)
 {
     uint64_t n;
-    if (value->kind == NODE_SCALAR && number_count(value->text, &n) && n >= 1 &&
-        n <= SETTINGS_VERSION) {
+    if (value->kind == NODE_SCALAR && number_count(value->text, &n) && n >= 1 && n <= SETTINGS_VERSION) {
         *out = n;
         return ST_OK;
     }
     char what[160];
-    return config_fail(r->err, value->at, "%s: only 1 and %d are supported, not %s", r->path,
-                       SETTINGS_VERSION, node_describe(value, what, sizeof what));
+    return config_fail(r->err, value->at, "%s: only 1 and %d are supported, not %s", r->path, SETTINGS_VERSION,
+                       node_describe(value, what, sizeof what));
 }
 
 /* A word that stands for a number (threads: auto) leaves the number 0. */
@@ -376,8 +361,7 @@ static enum status read_word(const struct option *o, void *field, bool *flag)
     return ST_OK;
 }
 
-static enum status read_field(const struct reading *r, const struct node *value, void *field,
-                              bool *flag)
+static enum status read_field(const struct reading *r, const struct node *value, void *field, bool *flag)
 {
     switch (r->o->type) {
     case OPTION_BOOL:
@@ -419,8 +403,8 @@ static enum status read_field(const struct reading *r, const struct node *value,
     }
 }
 
-enum status read_value(struct arena *a, const struct option *o, const char *path,
-                       const struct node *value, void *field, bool *flag, struct error *err)
+enum status read_value(struct arena *a, const struct option *o, const char *path, const struct node *value, void *field,
+                       bool *flag, struct error *err)
 {
     if (is_word(o, value)) return read_word(o, field, flag);
     struct reading r = {a, o, path, err};

@@ -32,7 +32,9 @@ MARKERS = ["NA", "-1", "?", "0"]
 CITIES = ["Bonn", "Rom", "NA", "-1", "?", "None", "12e4", "120000", "1005.0", "1005", "True", "007", "1.250"]
 AWKWARD_CITIES = ["New York", " Bonn ", "a,b", "a;b", 'the "city"', "back\\slash", "2026-01-05T21:10:00+08:00"]
 LETTERS = {"utf-8": "Ko\u0308ln", "latin1": "Köln", "utf-16": "Köln", "cp1252": "Œuf", "cp1250": "Łódź", "cp1251": "Омск",
-           "gbk": "北京", "cp936": "北京", "big5": "台北", "shift-jis": "東京", "euc-kr": "서울"}
+           "gbk": "北京", "cp936": "北京", "gb18030": "北𠀀", "gb2312": "北京",
+           "big5": "台北", "shift-jis": "東京", "euc-kr": "서울"}
+GBK_NAMES = ["cp936", "gb18030", "gb2312"]  # they share one place among the drawn encodings
 START = 1767571200000  # 2026-01-05, in milliseconds
 N_TRAINED, N_SCORED, N_USERS, N_ITEMS = 90, 16, 5, 6
 
@@ -56,6 +58,7 @@ class Job:
     """`config` is what training gets, and `sets` what the commands that score add to it."""
 
     def __init__(self, seed, with_parquet=False):
+        self.encodings = [GBK_NAMES[seed % 3] if c == "cp936" else c for c in CODECS if c not in GBK_NAMES[1:]]
         self.dice, self.seed = random.Random(seed), seed
         self.with_parquet, self.sets, self.sources = with_parquet, {}, {}
         self.is_sparse = self.chance(0.3)  # some files may be sparse, so no value has a space
@@ -128,7 +131,7 @@ class Job:
         """The keys that suit every format."""
         markers = [self.one([""], [""], [""], []) + self.dice.sample(MARKERS, self.one(1, 2)), [""]]
         return (self.some(share, missing=[markers[0], markers[0], markers[1]], trim=[True, True, False])
-                | self.some(share / 3, encoding=list(CODECS), command=[["cat", "{file}"]]))
+                | self.some(share / 3, encoding=self.encodings, command=[["cat", "{file}"]]))
 
     def draw_shared_keys(self):
         self.shared = self.reading(0.4)

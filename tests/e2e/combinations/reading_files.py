@@ -10,7 +10,8 @@ import re
 TABLES = ("csv", "tsv")
 SPARSE = ("slot", "libsvm", "libffm", "vw", "aliccp")
 CODECS = {"utf-8": "utf-8", "latin1": "latin-1", "utf-16": "utf-16", "cp1252": "cp1252", "cp1250": "cp1250",
-          "cp1251": "cp1251", "gbk": "gbk", "cp936": "gbk", "big5": "big5", "shift-jis": "shift_jis", "euc-kr": "euc_kr"}
+          "cp1251": "cp1251", "gbk": "gbk", "cp936": "gbk", "big5": "big5", "shift-jis": "shift_jis", "euc-kr": "euc_kr",
+          "gb18030": "gb18030", "gb2312": "gb2312"}
 DEFAULTS = {"format": "csv", "skip_lines": 0, "trim": False, "encoding": "utf-8", "quotes": "double",
             "backslash": False, "short_rows": False, "skip_empty_rows": False, "missing": [""]}
 

@@ -293,5 +293,44 @@ same_bytes "cp936 is gbk, with the euro" <("$MTPS" predict -q german unicode.csv
     <("$MTPS" predict -q german chinese.csv --keep city --set data.encoding=cp936 -o -)
 check "  also in a draft" contains 'encoding: gbk' < <(log 1 iso | sed 's/K.*ln\|Z.*ch\|M.*ga/\x80/' >euro.csv &&
     "$MTPS" init --quick --data euro.csv --label click --encoding cp936 2>"$err")
+printf 'item,city,weight,at,click\n1,北𠀀,2,2026-03-01,1\n' >unicode.csv
+windows GB18030 <unicode.csv >chinese.csv
+for name in gb18030 gb2312; do
+    same "$name reads letters of four bytes" 北𠀀 \
+        "$("$MTPS" predict -q german chinese.csv --keep city --set data.encoding=$name -o - | sed -n '2s/,.*//p')"
+    check "  also in a draft" contains 'encoding: gbk' < <("$MTPS" init --quick --data euro.csv --label click --encoding $name 2>"$err")
+done
+
+# A file with the delimiter of the training files needs no number that proves their sign.
+priced() { # DELIMITER THOUSANDS-SEPARATOR [ONE-MILLION]
+    awk -v OFS="$1" -v t="$2" -v million="${3:-}" 'BEGIN { srand(7); print "id", "price", "click"
+        for (n = 0; n < 300; n++) print n % 5, (million && n % 9 == 0 ? 1 t : "") 100 + n t "500", (rand() < n / 300) }'
+}
+like_training() { # NAME DELIMITER THOUSANDS-SEPARATOR OPTION...
+    priced "$2" "$3" million >priced.csv
+    priced "$2" '' >whole.csv
+    mkdir -p later && priced "$2" "$3" >later/1.csv
+    train "$1" "${two_numbers[@]}" --set data.train=priced.csv "${@:4}"
+    scores "a folder with its delimiter" "$1" whole.csv later
+}
+like_training point-semicolons ';' , --set data.decimal=point
+like_training comma-semicolons ';' . --set data.decimal=comma
+priced , . | sed 2d >other.csv
+expect_error 65 'delimiter suggests' "commas are another delimiter than a detected one" "$MTPS" predict comma-semicolons other.csv
+like_training comma-bars '|' . --set data.decimal=comma
+like_training found-comma , .
+train more-whole "${two_numbers[@]}" --set 'data.train=[whole.csv, priced.csv]' --set data.decimal=comma
+cp later/1.csv whole.csv
+train more-grouped "${two_numbers[@]}" --set 'data.train=[whole.csv, priced.csv]'
+same "training reads such a file alike" "$(digest more-whole)" "$(digest more-grouped)"
+priced , '' >whole.csv
+"$MTPS" init --quick --data priced.csv --label click -o draft.yaml 2>"$err"
+expect_exit 0 "a draft of that file trains" "$MTPS" train -q draft.yaml --run-dir drafted
+"$MTPS" export -q drafted -o drafted.bundle
+priced ';' . million >sheet.csv
+expect_exit 0 "  also with semicolons" "$MTPS" train -q draft.yaml --run-dir sheet --set data.train.files=sheet.csv
+mv priced.csv gone.csv
+scores "it without the training file" drafted whole.csv later/1.csv
+expect_error 65 'delimiter suggests' "but an unknown delimiter is not guessed" "$MTPS" predict comma-semicolons other.csv
 
 finish
