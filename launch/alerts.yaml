@@ -126,7 +126,7 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "The server {{ $labels.instance }} has refused the newest version of {{ $labels.model }} for 15 minutes; its log says why."
+          summary: "The server {{ $labels.instance }} has refused the newest version of {{ $labels.model }}, or answered with a removed one, for 15 minutes; its log says why."
 
       - alert: MtpsCannotLogLists
         expr: mtps_log_failing > 0

@@ -62,6 +62,7 @@ static bool is_open(void *watch, uint64_t version)
 static void open_versions(const struct bucket_watch *w, bool again)
 {
     struct error why;
+    w->item->absent_from = w->cache.has_listing ? w->cache.newest + 1 : 0;
     enum status ignored = models_look_at(w->models, w->item, again, &why);
     (void)ignored; /* the call has reported each version that it cannot open */
 }

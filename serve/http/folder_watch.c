@@ -12,6 +12,8 @@
 #include "common/base/background.h"
 #include "common/base/mem.h"
 
+enum { CHANGES = IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE }; /* the events by which a version comes or goes */
+
 struct folder_watch {
     struct models *models;
     int timeout_ms;         /* between two polls; -1: none */
@@ -26,7 +28,7 @@ static void renew_watches(struct folder_watch *w)
 {
     if (w->renames < 0) return;
     for (size_t i = 0; i < w->models->n_items; i++) {
-        int now = inotify_add_watch(w->renames, w->models->items[i].path, IN_MOVED_TO | IN_ONLYDIR);
+        int now = inotify_add_watch(w->renames, w->models->items[i].path, CHANGES | IN_ONLYDIR);
         if (w->watches[i] >= 0 && w->watches[i] != now) inotify_rm_watch(w->renames, w->watches[i]);
         w->watches[i] = now;
     }

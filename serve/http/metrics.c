@@ -118,13 +118,15 @@ static void put_versions(struct models *models, struct jsonout *out)
 static void put_missing_versions(struct models *models, struct jsonout *out)
 {
     uint64_t n_without = 0;
-    head(out, "mtps_newest_version_refused", "gauge", "1 while the model's newest version cannot be loaded.");
+    head(out, "mtps_newest_version_refused", "gauge",
+         "1 while the model's newest version cannot be loaded, or a removed version answers.");
     for (size_t i = 0; i < models->n_items; i++) {
         struct models_item *item = &models->items[i];
         struct served *v = models_hold(item, 0);
         n_without += !v;
         served_release(v);
-        const bool is_refused = atomic_load(&item->newest_is_broken) || atomic_load(&item->newest_is_damaged);
+        const bool is_refused = atomic_load(&item->newest_is_broken) || atomic_load(&item->newest_is_damaged) ||
+                                atomic_load(&item->serves_removed);
         if (item->name) counts_print(out, "mtps_newest_version_refused{model=\"%s\"} %d\n", item->name, (int)is_refused);
     }
     one(out, "mtps_models_without_version", "gauge", "Models of which no version is loaded.", n_without);

@@ -361,6 +361,30 @@ static bool is_newest_broken(struct models_item *item, const struct folder *f)
     return false;
 }
 
+static bool has_changed(const struct models_item *item, const struct folder *f)
+{
+    struct folder now = {0};
+    struct error ignored;
+    const bool has = read_folder(item, &now, &ignored) != ST_OK || now.state != f->state;
+    mem_free(now.versions.v);
+    return has;
+}
+
+/* Warns once if the version that answers was taken back, which it outlasts only if no other can be used. If the
+ * folder has changed since the look `f`, a successor may have come, so the next look decides. */
+static void note_removal(const struct models *m, struct models_item *item, const struct folder *f)
+{
+    struct served_stamp t;
+    const uint64_t version = item->n_versions ? item->versions[0]->version : 0;
+    const bool left_store = item->absent_from && version >= item->absent_from;
+    const bool is_removed = version && (left_store || !stamp(item, version, &t));
+    if (is_removed && has_changed(item, f)) return;
+    if (atomic_exchange(&item->serves_removed, is_removed) || !is_removed) return;
+    say(m, true, "%s: version %" PRIu64 " is removed or withdrawn, but still answers, because %s has no other version "
+                 "that may be served; export or publish one there before this server is restarted",
+        item->name, version, item->address ? item->address : item->path);
+}
+
 /* The newest versions that can be used. An error is that of the last one that cannot: ST_USAGE
  * when the name in its bundle is of no use, else ST_NOINPUT. */
 enum status models_look_at(struct models *m, struct models_item *item, bool again, struct error *err)
@@ -377,6 +401,7 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     for (size_t i = 0; i < f.versions.n && n < m->spec.n_versions && st != ST_USAGE; i++)
         if ((v[n] = get_version(m, item, &f, f.versions.v[i], &st, err))) n++;
     if (n) put_versions(m, item, v, n);
+    note_removal(m, item, &f);
     atomic_store(&item->newest_is_broken, is_newest_broken(item, &f));
     mem_free(f.versions.v);
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;

@@ -5,7 +5,8 @@
  * folder the newest versions are open, as many as the specification says; a look at the
  * folder opens new ones, warm, before anything changes, and lets go of old ones, and of
  * those that were removed from disk. A version that cannot be opened is left out until a
- * file of the folder changes, such as the base of a delta: what was served before stays. A file warm_up.jsonl beside the versions
+ * file of the folder changes, such as the base of a delta: what was served before stays. If
+ * the served version is removed or withdrawn and no other can be used, it stays too, with a warning. A file warm_up.jsonl beside the versions
  * holds rows that every version must be able to score.
  *
  * A mapped version that shows damage is opened again, which succeeds if its file was replaced by a
@@ -42,6 +43,8 @@ struct models_item {
     atomic_bool fetch_fails;          /* the last attempt has */
     /* The newest version is not served, because it cannot be opened, or is damaged in the store. */
     atomic_bool newest_is_broken, newest_is_damaged;
+    atomic_bool serves_removed; /* the version that answers is removed or withdrawn */
+    uint64_t absent_from;       /* the address has no version of this number or a higher one; 0: unknown */
     /* inside */
     bool has_given_name; /* its name is not taken from a bundle */
     bool was_unreadable; /* its folder, at the last look */

@@ -135,6 +135,7 @@ static enum status run_round(struct round *r, struct error *err)
     TRY(bucket_files_restore(&c->files, err));
     c->state = 0;
     c->newest = r->index->n_versions ? r->index->versions[0].number : 0;
+    c->has_listing = true;
     TRY(update_warm_up(c, r->index, err));
     if (r->reader->wants_erasures) TRY(copy_erasures(c, r->index, err));
     size_t n_usable = 0;

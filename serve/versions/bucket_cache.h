@@ -13,6 +13,7 @@ struct bucket_cache {
     struct bucket_files files;
     uint64_t state;   /* the hash of the listing that the folder is up to date with, or 0 */
     uint64_t newest;  /* the highest version in the last listing, usable or not */
+    bool has_listing; /* the store has been listed, so `newest` is known */
     uint64_t warm_up; /* identifies the fetched file of sample rows that warm up `mtps serve`; or 0 */
 };
 

@@ -137,11 +137,17 @@ def check_erasure(store):
         mtps("export", "erased", "-o", address, "--version", 50)
         mtps("forget", "erased", "--id", "user=u3")
         mtps("export", "erased", "-o", address, "--version", 51)
+        server = Server(address)
+        assert server.versions() == [51] and server.metric("mtps_newest_version_refused") == 0
         store.remove(f"{address}/51")
+        server.until_logged("version 51 is removed")
+        assert server.versions() == [51] and server.metric("mtps_newest_version_refused") == 1
         refused(66, "no bundle at this address", "fetch", address, "-o", "nothing")
         assert scores(f"{address}/50") == scores("local/20")
         refused(73, "already exists", "export", "erased", "-o", address, "--version", 50)
         assert ask("export", "erased", "-o", address)["version"] == 51
+        server.until(lambda: server.metric("mtps_newest_version_refused") == 0, "the end of the alarm")
+        server.stop()
 
 
 mtps("train", "-c", "small.yaml", "--run-dir", "early", "--set", "train.max_steps=10")

@@ -36,6 +36,10 @@ fires "one that is left with an old version" "$refused 1" MtpsServerRefusesVersi
 rm -r versions/3
 mkdir versions/4
 fires "a version that is withdrawn, or still has no file, is no refusal" "$refused 0"
+rm -r versions/1 versions/2
+fires "a removed version that answers for lack of another" "$refused 1" MtpsServerRefusesVersions
+deliver 1
+fires "  until there is one" "$refused 0"
 touch lists/m # takes the place of the model's folder
 curl -fs "$url/v1/models/m:rank" -H 'Content-Type: application/json' -d '{"candidates": [{"user": 1}], "by": "click"}' >answer.json
 fires "a log of lists that cannot be written" 'mtps_log_failing{model="m"} 1' MtpsCannotLogLists

@@ -116,10 +116,18 @@ static void the_newest_are_open(void **state)
     drop(f, 9);
     models_look(f->models, false);
     open_are(f, "2");
+    assert_int_equal(f->n_failed, 0);
     drop(f, 2);
     models_look(f->models, false);
-    open_are(f, "2"); /* nothing is there: the last one goes on */
-    assert_int_equal(f->n_failed, 0);
+    models_look(f->models, false);
+    open_are(f, "2"); /* nothing is there: the last one goes on, with one warning */
+    assert_int_equal(f->n_failed, 1);
+    assert_non_null(strstr(f->said, "version 2 is removed"));
+    assert_true(f->models->items[0].serves_removed);
+    put(f, 1, false);
+    models_look(f->models, false);
+    open_are(f, "1");
+    assert_false(f->models->items[0].serves_removed);
 }
 
 /* A damaged version is left out and said once; when its file changes, or a signal asks,
