@@ -13,6 +13,7 @@
 #include "common/math/tiny.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/ckpt/ckpt_arrays.h"
+#include "common/store/ckpt/ckpt_hold.h"
 #include "ps/server_impl.h"
 
 /* A shard's tables on their way from a checkpoint, each shard by a thread of its own. */
@@ -484,5 +485,5 @@ enum status server_load(struct server *s, const char *path, const struct wire_lo
     if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
     if (st != ST_OK) server_clear(s);
     ckpt_close(l.ckpt);
-    return st == ST_OK ? st : error_wrap(err, st, "%s", path);
+    return st == ST_OK ? st : ckpt_hold_explain(path, error_wrap(err, st, "%s", path), err);
 }

@@ -7,6 +7,7 @@
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
 #include "cli/job/give_way.h"
+#include "cli/job/held_checkpoint.h"
 #include "cli/job/holdout.h"
 #include "cli/job/job_device.h"
 #include "cli/job/kept_erasures.h"
@@ -223,6 +224,7 @@ static enum status avoid_learnt_holdout(struct job *j, struct run_start *start, 
     mem_free(path);
     if (!changes) return st;
     TRY(job_agree(j, st, "opening the checkpoint", err));
+    TRY(held_checkpoint_take_source(j, &start->hot, err));
     return open_data(j, start, err);
 }
 
@@ -303,6 +305,7 @@ static void rescale_period(const struct settings *s, const char *key, struct eve
 
 static enum status select_rows(struct job *j, struct run_start *start, struct error *err)
 {
+    TRY(held_checkpoint_take_source(j, &start->hot, err));
     TRY(open_data(j, start, err));
     if (start->run && !start->resume) TRY(avoid_learnt_holdout(j, start, err));
     TRY(share_hot(j, &start->hot, err));

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/job/edited_inputs.h"
+#include "cli/job/held_checkpoint.h"
 #include "cli/job/holdout.h"
 #include "cli/job/input_format.h"
 #include "cli/job/named_files.h"
@@ -124,6 +125,16 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
     return settings_from(&(struct scoring_args){.common = *c}, text, what, lists, NULL, out, err);
 }
 
+/* The checkpoint that the command scores with now. It is held until the process ends, or takes another one. */
+static struct ckpt_hold *held;
+
+static void hold(const char *path)
+{
+    struct ckpt_hold *earlier = held;
+    held = ckpt_hold(path);
+    ckpt_release(earlier);
+}
+
 enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out, struct error *err)
 {
     struct ckpt *ckpt;
@@ -132,6 +143,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
         return error_hint(err, ST_USAGE, "fetch it first with `mtps ckpt merge ADDRESS -o FOLDER`");
     }
     TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
+    hold(*path);
     TRY(ckpt_open(*path, false, &ckpt, err));
     enum status st = settings_from(a, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), ckpt, out, err);
     if (st == ST_OK && !a->common.config) st = run_home_anchor(*out, *path, err);
@@ -335,6 +347,7 @@ enum status scoring_check_rows(struct job *j, const char *path, const char *eval
 enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only, struct error *err)
 {
     struct ckpt *ckpt = NULL;
+    TRY(held_checkpoint_agree(j, held, err));
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
     st = job_agree(j, st, "opening the checkpoint", err);
     if (st == ST_OK && ckpt) j->step = ckpt_meta(ckpt)->step;

@@ -240,18 +240,15 @@ static enum status copy(const char *from, uint64_t bytes, const char *to, struct
     return st;
 }
 
-enum status source_scores_restore(const struct session *run, struct ckpt *resumed, struct error *err)
+enum status source_scores_restore(const struct session *run, struct ckpt *resumed, bool *is_found, struct error *err)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    uint64_t id;
+    uint64_t bytes;
     source_scores_discard(run->spec.settings->run_dir);
-    run_dir_path(to, run->spec.settings->run_dir, RUN_HOT_SCORES);
-    for (size_t i = 0; i < ckpt_n_files(resumed); i++) {
-        const struct ckpt_file_info *file = ckpt_file(resumed, i);
-        if (ckpt_attachment_of(file->name, &id) == ATTACHED_SCORES)
-            return copy(run_dir_path(from, ckpt_path(resumed), file->name), file->bytes, to, err);
-    }
-    return error_set(err, ST_NOINPUT, "%s lacks the scores of the hot start's source", ckpt_path(resumed));
+    *is_found = ckpt_find_scores(resumed, from);
+    if (!*is_found) return ST_OK;
+    TRY(file_size(from, &bytes, err));
+    return copy(from, bytes, run_dir_path(to, run->spec.settings->run_dir, RUN_HOT_SCORES), err);
 }
 
 enum status source_scores_open(struct session *run, struct error *err)

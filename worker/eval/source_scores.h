@@ -20,8 +20,9 @@ enum status source_scores_select(const struct session *run, struct dataset *rows
  * block, so the file is the same on any layout. */
 enum status source_scores_write(const struct session *run, const struct scorer_spec *source,
                                 struct error *err) MUST_USE;
-/* Leader. Takes the file from the checkpoint that the run resumes. */
-enum status source_scores_restore(const struct session *run, struct ckpt *resumed, struct error *err) MUST_USE;
+/* Leader. Takes the file from the checkpoint that the run resumes, or else from another one, if any has it. */
+enum status source_scores_restore(const struct session *run, struct ckpt *resumed, bool *is_found,
+                                  struct error *err) MUST_USE;
 /* Opens the file for the run's training and checkpoints. */
 enum status source_scores_open(struct session *run, struct error *err) MUST_USE;
 /* Collective. ST_DATA if the opened scores are far from the labels that the source has learnt, as when a column has

@@ -1,3 +1,4 @@
+#include "common/store/ckpt/ckpt_hold.h"
 #include "worker/calibrate/applied/kept_calibration.h"
 #include "worker/hot/hot_start.h"
 
@@ -87,10 +88,22 @@ enum status hot_start_open(const char *path, struct hot_start *h, struct error *
     return st == ST_OK ? st : error_wrap(err, st, "hot_start.from");
 }
 
+enum status hot_start_match_hold(struct hot_start *h, struct error *err)
+{
+    struct ckpt *held;
+    if (!h->ckpt || !h->hold || !strcmp(ckpt_sha256(h->ckpt), ckpt_hold_sha256(h->hold))) return ST_OK;
+    const enum status st = ckpt_open_to_load(h->path, &held, err);
+    if (st != ST_OK) return error_wrap(err, st, "hot_start.from");
+    ckpt_close(h->ckpt);
+    h->ckpt = held;
+    return ST_OK;
+}
+
 void hot_start_close(struct hot_start *h)
 {
     hot_plan_destroy(h->plan);
     ckpt_close(h->ckpt);
+    ckpt_release(h->hold);
     mem_free(h->path);
     *h = (struct hot_start){.in_run_dir = h->in_run_dir};
 }
@@ -178,6 +191,8 @@ enum status hot_start_replace(struct hot_start *h, struct session *s, struct err
     struct hot_start damaged = *h;
     *h = (struct hot_start){.in_run_dir = damaged.in_run_dir};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
+    if (st == ST_OK) h->hold = ckpt_hold(h->path);
+    if (st == ST_OK) st = hot_start_match_hold(h, err);
     if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);
     s->hot = h->ckpt;

@@ -21,6 +21,7 @@
 struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */
     struct ckpt *ckpt;
+    struct ckpt_hold *hold; /* on every rank of a job, or NULL (common/store/ckpt/ckpt_hold.h) */
     struct hot_plan *plan;
     struct state_notes state; /* a part of the plan */
     /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
@@ -34,6 +35,8 @@ struct hot_start {
 enum status hot_start_find(const struct settings *s, bool hashes, struct hot_start *h,
                            struct error *err) MUST_USE;
 enum status hot_start_open(const char *path, struct hot_start *h, struct error *err) MUST_USE;
+/* Opens the checkpoint again if it was replaced before h->hold was taken. */
+enum status hot_start_match_hold(struct hot_start *h, struct error *err) MUST_USE;
 void hot_start_close(struct hot_start *h);
 /* The folder in a run directory to which a source is fetched or imported. */
 void hot_start_fetched_folder(const char *run_dir, char out[PATH_MAX]);

@@ -414,7 +414,7 @@ enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct er
 /* Adds the file with the source's scores to the checkpoint's attachments, if the run learns them. */
 static enum status attach_scores(const struct dataset *train, struct state_arrays *out, struct error *err)
 {
-    if (!train || !label_uses_n_taught(train->uses)) return ST_OK;
+    if (!train || !label_uses_n_taught(train->uses) || train->uses->scores.fd < 0) return ST_OK;
     struct ckpt_attachment *all = arena_take(&out->arena, out->n_attached + 1, sizeof *all);
     TRY(arena_status(&out->arena, "the files of the checkpoint", err));
     if (out->n_attached) memcpy(all, out->attached, out->n_attached * sizeof *all);

@@ -12,6 +12,7 @@
 #include "cli/config/model_limits.h"
 #include "cli/config/train_check.h"
 #include "cli/job/decide_record.h"
+#include "cli/job/held_checkpoint.h"
 #include "cli/job/inherit.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
@@ -216,8 +217,9 @@ static enum status begin_stage(struct following *g, struct error *err)
     TRY(plan_stage(g, err));
     TRY(job_agree(j, take_settings(g, err), "the configuration", err));
     if (!g->plan->checkpoint && j->settings->pretrain.settings) TRY(g->f->pretrain(g->f->arg, err));
-    enum status st = open_checkpoint(g, err);
-    if (st == ST_OK) st = open_carried(g, err);
+    TRY(job_agree(j, open_checkpoint(g, err), "opening the checkpoint", err));
+    if (!g->plan->checkpoint) TRY(held_checkpoint_take_source(j, g->f->hot, err));
+    enum status st = open_carried(g, err);
     if (st == ST_OK && j->leader) st = start_intake(g, err);
     TRY(job_agree(j, st, "opening the checkpoint", err));
     return await_first_pass(g, err);

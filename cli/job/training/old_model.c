@@ -217,18 +217,32 @@ static enum status teach(struct job *j, const struct resume_spec *origin, struct
     }
 }
 
-enum status old_model_teach(struct job *j, const struct resume_spec *origin, struct error *err)
+static enum status restore(const struct job *j, struct ckpt *resumed, bool is_finished, bool *is_found,
+                           struct error *err)
+{
+    TRY(source_scores_restore(j->session, resumed, is_found, err));
+    if (*is_found || is_finished) return ST_OK;
+    error_set(err, ST_NOINPUT, "%s: further steps need its file scores-*.bin, which is missing or damaged",
+              ckpt_path(resumed));
+    return error_hint(err, ST_NOINPUT, "restore the file, or begin a new run from this one with --from");
+}
+
+enum status old_model_teach(struct job *j, const struct resume_spec *origin, bool is_finished, struct error *err)
 {
     struct ckpt *resumed = *origin->ckpt;
     bool is_needed = j->leader && source_scores_are_needed(j->session), resumes = resumed != NULL;
     TRY(job_tell_flag(j, &is_needed, err));
     if (!is_needed) return ST_OK;
     TRY(job_tell_flag(j, &resumes, err));
-    if (resumes)
-        TRY(job_agree(j, j->leader ? source_scores_restore(j->session, resumed, err) : ST_OK, "the source's scores",
+    if (resumes) {
+        bool is_found = false;
+        TRY(job_agree(j, j->leader ? restore(j, resumed, is_finished, &is_found, err) : ST_OK, "the source's scores",
                       err));
-    else
+        TRY(job_tell_flag(j, &is_found, err));
+        if (!is_found) return ST_OK;
+    } else {
         TRY(teach(j, origin, err));
+    }
     TRY(job_agree(j, j->is_server ? ST_OK : source_scores_open(j->session, err), "the source's scores", err));
     const enum status st = j->is_server || resumes ? ST_OK : source_scores_check(j->session, err);
     return st == ST_PEER ? st : job_agree(j, st, "the source's scores", err);

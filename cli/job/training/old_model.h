@@ -12,7 +12,8 @@
  * It is no error if the old model cannot be loaded, or cannot read those rows. */
 enum status old_model_measure(struct job *j, const char *path, struct error *err) MUST_USE;
 /* Collective. Gives the workers the source's scores, if some task learns them (worker/eval/source_scores.h). A resumed
- * run takes them from its checkpoint. */
-enum status old_model_teach(struct job *j, const struct resume_spec *origin, struct error *err) MUST_USE;
+ * run takes them from its checkpoint, and can do without them if the leader's `is_finished` is set. */
+enum status old_model_teach(struct job *j, const struct resume_spec *origin, bool is_finished,
+                            struct error *err) MUST_USE;
 
 #endif

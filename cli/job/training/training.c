@@ -372,7 +372,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     if (s->holdout) TRY(hold_out(a, j, p, err));
     const struct resume_spec origin = job_resume_spec(j, &start->ckpt, &start->hot);
     TRY(job_agree(j, j->leader ? resume_report_hot(&origin, err) : ST_OK, "planning the hot start", err));
-    TRY(old_model_teach(j, &origin, err));
+    TRY(old_model_teach(j, &origin, start->then.is_finished, err));
     if (!start->resume) TRY(old_model_measure(j, start->hot.path, err));
     TRY(job_serve(j, err));
     return j->is_server ? ST_OK : work(a, j, p, err);

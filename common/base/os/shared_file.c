@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/os/file_calls.h"
+#include "common/base/os/held_files.h"
 #include "common/base/os/presence.h"
 
 static bool may_be_outdated(int why)
@@ -65,7 +66,11 @@ static int open_afresh(const char *path, int flags, mode_t mode)
 
 int shared_file_open(const char *path, int flags)
 {
-    return open_afresh(path, flags, 0);
+    char held[HELD_ALIAS_BYTES];
+    const int fd = open_afresh(path, flags, 0);
+    if ((flags & O_ACCMODE) != O_RDONLY || !held_files_differ_from_open(path, fd, held)) return fd;
+    if (fd >= 0) close(fd);
+    return open(held, flags);
 }
 
 int shared_file_create(const char *path, int flags, mode_t mode)
@@ -105,7 +110,8 @@ int shared_file_stat(const char *path, struct stat *out)
     /* An error of a file server may be brief, so the lookup is tried again. */
     if (result != 0 && !presence_is_absent(errno)) result = stat_afresh(path, out);
     file_calls_end(&call);
-    return result;
+    char held[HELD_ALIAS_BYTES];
+    return held_files_differ(path, result ? NULL : out, held) ? stat(held, out) : result;
 }
 
 static bool has_name(const struct stat *file, const char *path)

@@ -282,7 +282,8 @@ enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, si
 static enum status check_attached(void *ckpt, UNUSED size_t thread, size_t i, struct error *err)
 {
     const struct manifest *m = ckpt_manifest(ckpt);
-    return manifest_check_file(ckpt_path(ckpt), &m->files[m->n_files - 1 - i], true, err);
+    struct manifest_file *f = &m->files[m->n_files - 1 - i];
+    return manifest_is_scores(f) ? ST_OK : manifest_check_file(ckpt_path(ckpt), f, true, err);
 }
 
 enum status ckpt_check_attached(struct ckpt *c, struct error *err)
@@ -326,16 +327,46 @@ bool ckpt_find_sound_copy(const char *damaged, const char *sha256, char out[PATH
     return is_found;
 }
 
+static bool has_sound_scores(const char *folder, char out[PATH_MAX])
+{
+    struct manifest m;
+    bool has = false;
+    if (manifest_read_without_tensors(folder, &m, NULL) != ST_OK) return false;
+    for (struct manifest_file *f = m.files; !has && f < m.files + m.n_files; f++)
+        has = manifest_is_scores(f) && manifest_check_file(folder, f, true, NULL) == ST_OK &&
+              manifest_path(folder, f->info.name, out, PATH_MAX, NULL) == ST_OK;
+    manifest_close(&m);
+    return has;
+}
+
+bool ckpt_find_scores(const struct ckpt *c, char out[PATH_MAX])
+{
+    char dir[CKPT_PATH], other[CKPT_PATH];
+    const char **names;
+    size_t n;
+    uint64_t step;
+    if (has_sound_scores(ckpt_path(c), out)) return true;
+    if (manifest_path(ckpt_path(c), "..", dir, sizeof dir, NULL) != ST_OK || file_list(dir, &names, &n, NULL) != ST_OK)
+        return false;
+    bool is_found = false;
+    while (!is_found && n--)
+        is_found = ckpt_parse_name(names[n], &step) &&
+                   manifest_path(dir, names[n], other, sizeof other, NULL) == ST_OK && has_sound_scores(other, out);
+    mem_free((void *)names);
+    return is_found;
+}
+
 static enum status attach_stored(struct ckpt_save *s, struct ckpt *c, bool has_counters, struct error *err)
 {
     const struct manifest *m = ckpt_manifest(c);
     uint64_t bytes = 0;
     for (size_t i = m->n_sparse + 2; i < m->n_files; i++) bytes += m->files[i].info.bytes;
-    for (const struct manifest_file *f = m->files; f < m->files + m->n_files; f++) {
+    for (struct manifest_file *f = m->files; f < m->files + m->n_files; f++) {
         struct ckpt_attachment a = {.bytes = f->info.bytes};
         char path[CKPT_PATH];
         a.kind = ckpt_attachment_of(f->info.name, &a.id);
         if (a.kind == ATTACHED_NOTHING || (a.kind == ATTACHED_COUNTERS && !has_counters)) continue;
+        if (a.kind == ATTACHED_SCORES && manifest_check_file(ckpt_path(c), f, true, NULL) != ST_OK) continue;
         memcpy(a.sha256, f->info.sha256, sizeof a.sha256);
         TRY(manifest_path(ckpt_path(c), f->info.name, path, sizeof path, err));
         a.fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);

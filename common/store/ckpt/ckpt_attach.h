@@ -11,6 +11,8 @@
 #ifndef MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 #define MTPS_COMMON_STORE_CKPT_CKPT_ATTACH_H
 
+#include <limits.h>
+
 #include "common/store/ckpt/ckpt.h"
 
 enum { CKPT_LINKED_BYTES = 16 << 20 }; /* counter files are hard-linked only from this total size on */
@@ -31,12 +33,15 @@ const char *ckpt_attachment_word(enum attachment_kind kind);
 /* Puts files of counters' states into the folder of the checkpoint that is being saved. A copy made in advance
  * (ckpt_spares.h) that is there already stays. The commit lists them in the manifest. */
 enum status ckpt_attach(struct ckpt_save *s, const struct ckpt_attachment *v, size_t n, struct error *err) MUST_USE;
-/* Puts all attachments of the checkpoint `c` into the checkpoint that is being saved, and verifies them. */
+/* Puts all attachments of the checkpoint `c` into the checkpoint that is being saved, and verifies them. Damaged
+ * scores are left out. */
 enum status ckpt_attach_from(struct ckpt_save *s, struct ckpt *c, struct error *err) MUST_USE;
 /* The same, but without the files of counters' states. */
 enum status ckpt_attach_scores_from(struct ckpt_save *s, struct ckpt *c, struct error *err) MUST_USE;
 /* Verifies the hashes of a checkpoint's files of counters' states, on several threads. */
 enum status ckpt_check_attached(struct ckpt *c, struct error *err) MUST_USE;
+/* Finds a sound file of the source's scores, in this checkpoint or else in another one of its run. */
+bool ckpt_find_scores(const struct ckpt *c, char out[PATH_MAX]);
 /* Like ckpt_newest_to_load(), but it also verifies the files of counters' states. A resumed run may not read those
  * files, and so would not find their damage in time. */
 enum status ckpt_newest_to_resume(const char *dir, void (*warn)(void *, const char *), void *arg, char **path,

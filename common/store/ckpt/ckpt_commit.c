@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -273,13 +274,35 @@ static enum status exchange(const struct ckpt_save *s, const char *final, struct
     char aside[CKPT_PATH];
     if (renameat2(AT_FDCWD, s->temp, AT_FDCWD, final, RENAME_EXCHANGE) == 0) return ST_OK;
     if (errno != EINVAL && errno != ENOSYS) return file_error(ST_IO, err, "cannot replace it", final);
-    int n = snprintf(aside, sizeof aside, "%s/replaced-%s", s->dir, s->name);
+    int n = snprintf(aside, sizeof aside, "%s/" CKPT_ASIDE "%s", s->dir, s->name);
     if (n < 0 || (size_t)n >= sizeof aside)
         return error_set(err, ST_CANTCREATE, "%s: the path is too long", s->dir);
     remove_quietly(aside);
     TRY(rename_new(final, aside, err));
     TRY(rename_new(s->temp, final, err));
     return rename_new(aside, s->temp, err);
+}
+
+void ckpt_await_exchange(const char *dir, const char *name)
+{
+    enum { MOST_PAUSES = 50, PAUSE_MS = 10 };
+    char final[CKPT_PATH], aside[CKPT_PATH];
+    snprintf(final, sizeof final, "%s/%s", dir, name);
+    snprintf(aside, sizeof aside, "%s/" CKPT_ASIDE "%s", dir, name);
+    for (int n = 0; n < MOST_PAUSES && file_exists(aside) && !file_exists(final); n++) poll(NULL, 0, PAUSE_MS);
+}
+
+/* Removes the checkpoint that was replaced. NFS keeps a file that a reader on this host has open under a name
+ * .nfs..., and removes it when that reader ends. */
+static enum status remove_replaced(const char *folder, struct error *err)
+{
+    const char **names;
+    size_t n;
+    const enum status st = file_remove_tree(folder, err);
+    if (st == ST_OK || file_list(folder, &names, &n, NULL) != ST_OK) return st;
+    while (n && !strncmp(names[n - 1], ".nfs", strlen(".nfs"))) n--;
+    mem_free(names);
+    return n ? st : ST_OK;
 }
 
 /* Only a hint for people: no reader trusts it, so a failure does not matter. */
@@ -312,7 +335,7 @@ static enum status publish(struct ckpt_save *s, const char *final,
     if (s->replaces && presence_may_exist(final)) {
         TRY(exchange(s, final, err));
         TRY(file_fsync(s->dir, err));
-        return file_remove_tree(s->temp, err);
+        return remove_replaced(s->temp, err);
     }
     if (file_exists(final)) TRY(settle_existing(s, final, &done, err));
     if (!done) TRY(rename_new(s->temp, final, err));

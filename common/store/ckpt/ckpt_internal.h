@@ -80,6 +80,17 @@ size_t ckpt_find_nonfinite(const float *v, size_t n);
 /* "step-" and at least 12 digits; gives the step. */
 bool ckpt_parse_name(const char *name, uint64_t *step);
 
+/* The length of a folder's path without its last slashes. */
+size_t ckpt_path_length(const char *path);
+/* Returns a number that changes when the checkpoint in this folder is replaced, whatever the process holds. It is 0
+ * if there is none. */
+uint64_t ckpt_identity(const char *path);
+enum { CKPT_OPEN_ATTEMPTS = 8 }; /* at a checkpoint that is replaced while it is opened */
+/* Where a file system cannot exchange two names at once, the checkpoint that is being replaced has this before its
+ * name for a moment. ckpt_await_exchange() waits briefly while that is so. */
+#define CKPT_ASIDE "replaced-"
+void ckpt_await_exchange(const char *dir, const char *name);
+
 /* Whether its files have the sizes in its manifest, and no run has skipped it as damaged. */
 bool ckpt_looks_whole(const char *path, struct manifest *m);
 

@@ -40,12 +40,26 @@ static int newest_first(const void *a, const void *b)
     return x < y ? 1 : x > y ? -1 : 0;
 }
 
+/* Lists the folder, and once more if a checkpoint has stepped aside for its successor. */
+static enum status list_settled(const char *dir, const char ***names, size_t *n, struct error *err)
+{
+    TRY(presence_list(dir, names, n, err));
+    for (size_t i = 0; i < *n; i++) {
+        if (strncmp((*names)[i], CKPT_ASIDE, strlen(CKPT_ASIDE)) != 0) continue;
+        ckpt_await_exchange(dir, (*names)[i] + strlen(CKPT_ASIDE));
+        mem_free(*names);
+        *names = NULL;
+        return presence_list(dir, names, n, err);
+    }
+    return ST_OK;
+}
+
 /* Every step-* entry; no folder counts as an empty one. */
 static enum status list_steps(const char *dir, struct listing *out, struct error *err)
 {
     size_t n;
     *out = (struct listing){0};
-    TRY(presence_list(dir, &out->names, &n, err));
+    TRY(list_settled(dir, &out->names, &n, err));
     if (!n) return ST_OK;
     out->v = mem_array(n, sizeof *out->v);
     if (!out->v) {
@@ -88,7 +102,7 @@ struct search {
 /* Not the checkpoint's fault: looking at an older one would hide the trouble. */
 static bool must_stop(enum status st)
 {
-    return st == ST_NOMEM || st == ST_INTERNAL;
+    return st == ST_NOMEM || st == ST_INTERNAL || st == ST_BUSY;
 }
 
 /* Warns unless the checkpoint has the current model of its job. One that a rollback has undone is

@@ -2,12 +2,14 @@
 #include "common/base/containers/name_index.h"
 #include "common/base/containers/array.h"
 #include "common/base/cpu_account.h"
+#include "common/base/hash.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/presence.h"
 #include "common/base/os/privacy.h"
 #include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_arrays.h"
 #include "common/store/ckpt/ckpt_copies.h"
+#include "common/store/ckpt/ckpt_hold.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/ckpt_peek.h"
 #include "common/store/ckpt/ckpt_team.h"
@@ -79,7 +81,7 @@ static enum status check_name(const struct ckpt *c, struct error *err)
 static enum status compare_hash(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct ckpt *c = arg;
-    return manifest_check_file(c->path, &c->m.files[i], true, err);
+    return manifest_is_scores(&c->m.files[i]) ? ST_OK : manifest_check_file(c->path, &c->m.files[i], true, err);
 }
 
 static enum status compare_hash_unless_sparse(void *arg, size_t thread, size_t i, struct error *err)
@@ -98,7 +100,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     if (hashes == STATE_ONLY) return compare_hash(c, 0, c->m.n_sparse + 1, err);
     /* All sizes first: they cost nothing. */
     for (size_t i = 0; i < c->m.n_files; i++)
-        TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
+        if (!manifest_is_scores(&c->m.files[i])) TRY(manifest_check_file(c->path, &c->m.files[i], false, err));
     if (hashes == ROWS_ONLY) return ST_OK;
     uint64_t bytes = 0;
     for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
@@ -106,7 +108,8 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     /* The files of counters come last, and have the same rule. Their blocks are verified when they are read. */
     size_t n = c->m.n_sparse + 2;
     bytes = 0;
-    for (size_t i = n; i < c->m.n_files; i++) bytes += c->m.files[i].info.bytes;
+    for (size_t i = n; i < c->m.n_files; i++)
+        if (!manifest_is_scores(&c->m.files[i])) bytes += c->m.files[i].info.bytes;
     if (hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES)) n = c->m.n_files;
     if (hashes == HASH_ALL) ckpt_team_verify(c->path, &c->m, 0);
     return parallel_for(0, n, all ? compare_hash : compare_hash_unless_sparse, c, err);
@@ -118,11 +121,17 @@ void ckpt_trust(struct ckpt *c)
         for (size_t i = 0; i < c->m.n_files; i++) manifest_trust_file(c->path, &c->m.files[i]);
 }
 
-/* One folder, without its base. */
-static enum status open_one(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+size_t ckpt_path_length(const char *path)
 {
     size_t n = strlen(path);
     while (n > 1 && path[n - 1] == '/') n--;
+    return n;
+}
+
+/* One folder, without its base. */
+static enum status open_one(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+{
+    const size_t n = ckpt_path_length(path);
     struct ckpt *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, path, sizeof *c);
     c->path = mem_strndup(path, n);
@@ -195,7 +204,7 @@ static void note_run(const char *path)
     privacy_note_model(strstr(path, RUN_CHECKPOINTS "/step-") ? run : path);
 }
 
-static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+static enum status open_with_bases(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
 {
     struct ckpt *c;
     TRY(open_one(path, hashes, &c, err));
@@ -206,6 +215,36 @@ static enum status open_chain(const char *path, enum hashes hashes, struct ckpt 
     else
         ckpt_close(c);
     return st;
+}
+
+uint64_t ckpt_identity(const char *path)
+{
+    char manifest[CKPT_PATH];
+    struct stat s;
+    if (manifest_path(path, MANIFEST_NAME, manifest, sizeof manifest, NULL) != ST_OK || stat(manifest, &s)) return 0;
+    const int64_t facts[] = {(int64_t)s.st_ino, s.st_mtim.tv_sec, s.st_mtim.tv_nsec};
+    return hash_bytes(facts, sizeof facts, 0) | 1;
+}
+
+static bool was_replaced(const char *path, uint64_t before)
+{
+    char folder[CKPT_PATH];
+    snprintf(folder, sizeof folder, "%.*s", (int)ckpt_path_length(path), path);
+    char *slash = strrchr(folder, '/');
+    if (slash) *slash = '\0';
+    ckpt_await_exchange(slash ? folder : ".", slash ? slash + 1 : folder);
+    return ckpt_identity(path) != before;
+}
+
+/* A checkpoint that `mtps forget` replaces meanwhile looks damaged, so it is opened again. */
+static enum status open_chain(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)
+{
+    for (int attempt = 1;; attempt++) {
+        const uint64_t before = ckpt_identity(path);
+        const enum status st = open_with_bases(path, hashes, out, err);
+        if (st == ST_OK || attempt == CKPT_OPEN_ATTEMPTS || !was_replaced(path, before))
+            return ckpt_hold_explain(path, st, err);
+    }
 }
 
 enum status ckpt_open(const char *path, bool hashes, struct ckpt **out, struct error *err)

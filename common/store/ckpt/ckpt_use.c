@@ -1,5 +1,6 @@
 /* Verifies the rest of a checkpoint of which only some rows were read, and falls back to another checkpoint if one
  * is damaged. */
+#include "common/store/ckpt/ckpt_hold.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include "common/base/parallel.h"
@@ -42,13 +43,18 @@ enum status ckpt_check_unindexed(struct ckpt *c, struct error *err)
 
 /* ---- in one process ---- */
 
+/* *is_damaged tells whether the checkpoint's files are to blame for a failure. */
 static enum status open_and_use(const char *path, enum status (*use)(void *, struct ckpt *, struct error *), void *arg,
-                                struct error *err)
+                                bool *is_damaged, struct error *err)
 {
-    struct ckpt *c;
-    TRY(ckpt_open_to_load(path, &c, err));
-    enum status st = use(arg, c, err);
+    struct ckpt *c = NULL;
+    struct ckpt_hold *hold = ckpt_hold(path);
+    enum status st = ckpt_open_to_load(path, &c, err);
+    if (st == ST_OK) st = use(arg, c, err);
     ckpt_close(c);
+    st = ckpt_hold_explain(path, st, err);
+    *is_damaged = st != ST_OK && st != ST_USAGE && ckpt_is_damaged(path);
+    ckpt_release(hold);
     return st;
 }
 
@@ -63,15 +69,19 @@ bool ckpt_is_damaged(const char *path)
 enum status ckpt_use(const char *path, void (*warn)(void *, const char *),
                      enum status (*use)(void *arg, struct ckpt *c, struct error *err), void *arg, struct error *err)
 {
-    char *first;
-    struct ckpt *valid;
-    TRY(ckpt_resolve_to_load(path, warn, NULL, &first, err));
-    enum status st = open_and_use(first, use, arg, err);
-    bool damaged = st != ST_OK && st != ST_USAGE && ckpt_is_damaged(first);
-    mem_free(first);
-    if (!damaged) return st;
-    TRY(ckpt_open_resolved(path, warn, NULL, &valid, err));
-    st = use(arg, valid, err);
+    char *found;
+    bool is_damaged;
+    TRY(ckpt_resolve_to_load(path, warn, NULL, &found, err));
+    enum status st = open_and_use(found, use, arg, &is_damaged, err);
+    mem_free(found);
+    if (!is_damaged) return st;
+    TRY(ckpt_resolve(path, warn, NULL, &found, err));
+    struct ckpt *valid = NULL;
+    struct ckpt_hold *hold = ckpt_hold(found);
+    st = ckpt_open(found, true, &valid, err);
+    if (st == ST_OK) st = use(arg, valid, err);
     ckpt_close(valid);
+    ckpt_release(hold);
+    mem_free(found);
     return st;
 }

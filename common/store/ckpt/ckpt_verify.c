@@ -1,4 +1,5 @@
 /* The full check of a checkpoint: what no hash of the writer can promise. */
+#include "common/store/ckpt/ckpt_hold.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <inttypes.h>
@@ -207,6 +208,9 @@ static enum status check_merged(void *arg, UNUSED size_t thread, size_t table, s
 
 static enum status check_one(struct ckpt *c, struct error *err)
 {
+    const struct manifest *m = ckpt_manifest(c);
+    for (struct manifest_file *f = m->files; f < m->files + m->n_files; f++)
+        if (manifest_is_scores(f)) TRY(manifest_check_file(ckpt_path(c), f, true, err));
     TRY(check_sparse(c, err));
     TRY(ckpt_walk_dense(c, check_array, ckpt_manifest(c), err));
     TRY(ckpt_read_state(c, err));
@@ -215,14 +219,17 @@ static enum status check_one(struct ckpt *c, struct error *err)
 
 static enum status verify(const char *path, bool bases, struct error *err)
 {
-    struct ckpt *c;
-    TRY(ckpt_open(path, true, &c, err));
-    enum status st = check_one(c, err);
-    for (struct ckpt *b = ckpt_below(c); b && bases && st == ST_OK; b = ckpt_below(b)) {
+    struct ckpt *c = NULL;
+    struct ckpt_hold *hold = ckpt_hold(path);
+    enum status st = ckpt_open(path, true, &c, err);
+    if (st == ST_OK) st = check_one(c, err);
+    for (struct ckpt *b = c ? ckpt_below(c) : NULL; b && bases && st == ST_OK; b = ckpt_below(b)) {
         st = check_one(b, err);
         if (st != ST_OK) error_wrap(err, st, "%s", ckpt_path(b));
     }
     ckpt_close(c);
+    st = ckpt_hold_explain(path, st, err);
+    ckpt_release(hold);
     return st;
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/smaller.h"
 
 enum {
@@ -91,7 +92,7 @@ enum status indexed_file_open(const char *path, const char sha256[SHA256_HEX], s
 
 enum status indexed_file_resume(struct indexed_file *f, struct error *err)
 {
-    f->fd = open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    f->fd = shared_file_open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     return f->fd < 0 ? file_error(ST_NOINPUT, err, "cannot open it", f->path) : ST_OK;
 }
 

@@ -11,6 +11,7 @@
 #include <jansson.h>
 
 #include "common/base/os/file_sum.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/shared_file.h"
 #include "common/store/ckpt/ckpt_attach.h"
 #include "common/store/ckpt/ckpt_internal.h"
@@ -582,6 +583,23 @@ static enum status read_text(const struct reader *r, char *data, size_t bytes, b
     return st;
 }
 
+bool manifest_is_scores(const struct manifest_file *f)
+{
+    uint64_t id;
+    return f->role == ROLE_ATTACHED && ckpt_attachment_of(f->info.name, &id) == ATTACHED_SCORES;
+}
+
+static void drop_absent_scores(const char *folder, struct manifest *m)
+{
+    char path[4096];
+    for (size_t i = m->n_files; i--;) {
+        if (!manifest_is_scores(&m->files[i]) ||
+            manifest_path(folder, m->files[i].info.name, path, sizeof path, NULL) != ST_OK || presence_may_exist(path))
+            continue;
+        memmove(m->files + i, m->files + i + 1, (--m->n_files - i) * sizeof *m->files);
+    }
+}
+
 static enum status read_manifest(const char *folder, bool needs_tensors, struct manifest *m, struct error *err)
 {
     char path[4096], *data = NULL;
@@ -592,6 +610,7 @@ static enum status read_manifest(const char *folder, bool needs_tensors, struct 
     enum status st = arena_create(&m->arena, err);
     struct reader r = {m, path, err};
     if (st == ST_OK) st = read_text(&r, data, bytes, needs_tensors);
+    if (st == ST_OK) drop_absent_scores(folder, m);
     if (st != ST_OK) manifest_close(m);
     mem_free(data);
     return st;

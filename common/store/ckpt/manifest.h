@@ -63,6 +63,10 @@ void manifest_sparse_name(size_t index, size_t n_servers, char out[64]);
 /* Role by name; ROLE_COUNT when it is none of ours. */
 enum file_role manifest_role(const char *name);
 
+/* Whether it is the file with the scores of a hot start's source. Only further steps need it, so a checkpoint is valid
+ * without it, and manifest_read() leaves it out of `files` if it is absent. */
+bool manifest_is_scores(const struct manifest_file *f);
+
 /* Sum of the files' digests and of the counters. */
 void manifest_sum_digest(const struct manifest *m, struct digest *out);
 

@@ -1,8 +1,10 @@
 /* Creates, opens and closes files, and finds the groups in them. A file that was opened
  * holds only plain groups and datasets, each under exactly one name. */
+#include "common/base/os/held_files.h"
 #include "common/store/h5/h5_internal.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -117,6 +119,23 @@ static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, 
     return 0;
 }
 
+/* Sets f->id and f->fd, or leaves them negative. The default driver refuses the alias of a held file that has lost its
+ * name, because it resolves links. The driver for stdio does not. */
+static void open_for_reading(struct h5 *f)
+{
+    char held[HELD_ALIAS_BYTES];
+    void *handle;
+    hid_t access = access_list();
+    if (access >= 0) f->id = H5Fopen(f->path, H5F_ACC_RDONLY, access);
+    f->fd = f->id >= 0 && H5Fget_vfd_handle(f->id, H5P_DEFAULT, &handle) >= 0 ? *(int *)handle : -1;
+    if (access >= 0 && held_files_differ_from_open(f->path, f->fd, held)) {
+        if (f->id >= 0) H5Fclose(f->id);
+        f->id = H5Pset_fapl_stdio(access) >= 0 ? H5Fopen(held, H5F_ACC_RDONLY, access) : H5I_INVALID_HID;
+        f->fd = f->id >= 0 && H5Fget_vfd_handle(f->id, H5P_DEFAULT, &handle) >= 0 ? fileno(*(FILE **)handle) : -1;
+    }
+    h5_done_with(access);
+}
+
 static enum status open_checked(struct h5 *f, bool lists, struct error *err)
 {
     struct stat s;
@@ -125,15 +144,11 @@ static enum status open_checked(struct h5 *f, bool lists, struct error *err)
     if (!is_found || !S_ISREG(s.st_mode))
         return error_set(err, ST_NOINPUT, "%s: no such file", f->path);
     f->bytes = (uint64_t)s.st_size;
-    hid_t access = access_list();
-    if (access >= 0) f->id = H5Fopen(f->path, H5F_ACC_RDONLY, access);
-    h5_done_with(access);
+    open_for_reading(f);
     if (f->id < 0) return h5_fail(f, ST_NOINPUT, err, "not a complete HDF5 file");
     struct link_check check = {f, err, ST_OK};
-    void *fd;
-    if (H5Fget_vfd_handle(f->id, H5P_DEFAULT, &fd) >= 0 &&
+    if (f->fd >= 0 &&
         (!lists || H5Lvisit(f->id, H5_INDEX_NAME, H5_ITER_NATIVE, check_link, &check) >= 0)) {
-        f->fd = *(int *)fd;
         h5_names_sort(&f->names);
         return ST_OK;
     }

@@ -74,9 +74,26 @@ same "  has the bits of one process" "$(digest grown)" "$(digest ranks)"
 cp -r base source
 expect_exit 75 "a taught run stops" "$MTPS" train --from source "${start[@]}" "${both[@]}" --run-dir resumed --until 90
 rm -r source
+cp -r resumed unfinished && rm unfinished/checkpoints/*/scores-*.bin
+expect_error 66 'further steps need its file scores-' "  and cannot go on without the scores" "$MTPS" train unfinished
 expect_exit 0 "  and resumes without its source" "$MTPS" train resumed --workers 2 --servers 1
 same "  with the same bits" "$(digest grown)" "$(digest resumed)"
 expect_exit 0 "  and a sound checkpoint" "$MTPS" ckpt verify resumed
+
+# ---- only further steps need the source's scores ----
+
+expect_exit 0 "(the scores of a taught run)" "$MTPS" predict grown test.csv -o want.csv
+for harm in rm 'truncate -s 8'; do
+    rm -rf lean lean-* && cp -r grown lean && $harm lean/checkpoints/*/scores-*.bin
+    expect_exit 0 "after $harm of that file, the run scores" "$MTPS" predict lean test.csv -o lean.csv
+    same_bytes "  as before" want.csv lean.csv
+    expect_exit 0 "  exports" "$MTPS" export lean -o lean-bundle
+    expect_exit 0 "  publishes" "$MTPS" train lean --publish lean-versions
+    expect_exit 0 "  starts another" "$MTPS" train --from lean --run-dir lean-next
+    expect_exit "$([ "$harm" = rm ] && echo 0 || echo 66)" "  is damaged only if a file is" "$MTPS" ckpt verify lean
+    expect_exit 0 "  and forgets a user" "$MTPS" forget lean --id user=u0 --json
+    check "  with its row" jq -e '.rows > 0' "$out"
+done
 
 # ---- kinds of sources ----
 
