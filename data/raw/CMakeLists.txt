@@ -1,6 +1,7 @@
 # Files to the fields of rows. The Parquet decoder's Python sources become a part of the program.
 set(embedded "")
-foreach(script data/raw/parquet/decoder.py serve/python/mtps_infer/_batches.py)
+foreach(script data/raw/parquet/decoder.py data/raw/parquet/footer.py data/raw/parquet/kept_types.py
+    data/raw/parquet/kept_values.py serve/python/mtps_infer/_batches.py)
   string(REGEX REPLACE ".*/_?|\\.py$" "" name ${script})
   set(output ${CMAKE_BINARY_DIR}/generated/${name}_py.c)
   add_custom_command(OUTPUT ${output}
@@ -15,7 +16,7 @@ mtps_library(arrow SOURCES parquet/arrow_batch.c parquet/arrow_datum.c PUBLIC mt
 mtps_library(raw
   SOURCES
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
-    later_columns.c raw_path.c raw_plan.c raw_range.c raw_reader.c raw_rows.c raw_spelling.c
+    later_columns.c nested_columns.c raw_path.c raw_plan.c raw_range.c raw_reader.c raw_rows.c raw_spelling.c
     row_rounds.c row_sample.c schema_check.c
     convert/command_files.c convert/foreign_command.c convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     format/named_columns.c format/plain_row.c format/plain_row_avx512.c

@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/read_warnings.h"
+#include "data/raw/nested_columns.h"
 #include "data/raw/raw_impl.h"
 #include "data/raw/raw_range.h"
 
@@ -87,7 +88,8 @@ static enum status set_up(struct raw *r, const struct source_cfg *source, const 
     bool sparse = source_is_sparse(source->format);
     struct raw_columns known = {0};
     if (!r->followed) TRY(raw_columns_read(r->data, source, &known, err));
-    enum status st = raw_plan(r, r->followed ? &r->followed->columns : &known, sparse, columns, missing, err);
+    enum status st = r->followed ? ST_OK : nested_columns_add(source, columns, r->absent, r->n_asked, &known, err);
+    if (st == ST_OK) st = raw_plan(r, r->followed ? &r->followed->columns : &known, sparse, columns, missing, err);
     name_index_close(&r->known);
     name_index_close(&r->wanted);
     raw_columns_close(&known);

@@ -9,6 +9,7 @@
 #include "data/feature/negatives.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/vector_tables.h"
+#include "data/raw/nested_columns.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 #include "serve/infer/sent_vectors.h"
@@ -41,11 +42,12 @@ static bool needs_only_vectors(const struct mtps_model *m)
     return vector_tables_exist(m->schema);
 }
 
-static enum status read_columns(struct score_columns *c, struct error *err)
+static enum status read_columns(struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
 {
     raw_columns_close(&c->columns);
     name_index_close(&c->index);
     TRY(raw_columns_read(&c->data, &c->source, &c->columns, err));
+    TRY(nested_columns_add(&c->source, spec->keep, NULL, spec->n_keep - spec->n_own_keep, &c->columns, err));
     return name_index_add_all(&c->index, c->columns.names, c->columns.n, err);
 }
 
@@ -119,7 +121,7 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
                  absent, more);
         spec->warn(NULL, text);
     }
-    return read_columns(c, err);
+    return read_columns(c, spec, err);
 }
 
 static enum status find_needed(struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
@@ -137,14 +139,14 @@ static bool does_without_sides(struct score_columns *c, const struct score_rows_
     struct error unused;
     if (!spec->vectors || !spec->as_requests || !spec->labels_optional || c->source.where.text) return false;
     c->data.n_joins = 0;
-    bool has_all = read_columns(c, &unused) == ST_OK;
+    bool has_all = read_columns(c, spec, &unused) == ST_OK;
     for (size_t i = 0; has_all && i < spec->n_keep; i++) has_all = score_columns_have(c, spec->keep[i]);
     if (!has_all) c->data.n_joins = n_joins;
     return has_all;
 }
 
 /* Leaves out the side tables whose files are absent, or all if the others cannot be joined without them. */
-static enum status keep_present_sides(struct score_columns *c, struct error *err)
+static enum status keep_present_sides(struct score_columns *c, const struct score_rows_spec *spec, struct error *err)
 {
     const struct data_cfg all = c->data;
     c->data.joins = c->present = mem_array(all.n_joins, sizeof *c->present);
@@ -156,7 +158,7 @@ static enum status keep_present_sides(struct score_columns *c, struct error *err
         c->join_of[c->data.n_joins] = j;
         c->present[c->data.n_joins++] = all.joins[j];
     }
-    if (c->data.n_joins && read_columns(c, &(struct error){0}) != ST_OK) c->data.n_joins = 0;
+    if (c->data.n_joins && read_columns(c, spec, &(struct error){0}) != ST_OK) c->data.n_joins = 0;
     return ST_OK;
 }
 
@@ -169,15 +171,15 @@ static enum status read_with_optional_sides(struct score_columns *c, const struc
     if (does_without_sides(c, spec)) return ST_OK;
     c->absent = absent_files(&c->data);
     if (c->absent && spec->joins_files)
-        TRY(keep_present_sides(c, err));
+        TRY(keep_present_sides(c, spec, err));
     else if (c->absent)
         c->data.n_joins = 0;
-    const enum status st = read_columns(c, &why);
+    const enum status st = read_columns(c, spec, &why);
     if (err && st != ST_OK) *err = why;
     if (st != ST_DATA && st != ST_IO && st != ST_NOINPUT) return st;
     while (c->data.n_joins && !c->is_damaged) {
         const struct join_cfg *last = &c->data.joins[--c->data.n_joins];
-        if (read_columns(c, &(struct error){0}) != ST_OK) continue;
+        if (read_columns(c, spec, &(struct error){0}) != ST_OK) continue;
         if (last->events.given || !last->source.files.n) break;
         c->absent = last->source.files.v[0];
         c->is_damaged = true;
@@ -186,7 +188,7 @@ static enum status read_with_optional_sides(struct score_columns *c, const struc
     snprintf(text, sizeof text, "%s; only the bundle's side tables are used", why.text);
     if (spec->warn) spec->warn(NULL, text);
     c->data.n_joins = 0;
-    return read_columns(c, err);
+    return read_columns(c, spec, err);
 }
 
 enum status score_columns_read(const struct score_rows_spec *spec, struct score_columns *out, struct error *err)
@@ -197,7 +199,7 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
     const bool has_sides = spec->model->inputs.joins || needs_only_vectors(spec->model);
     if (spec->vectors) TRY(find_needed(out, spec, err));
     TRY(first_file(spec->source, &out->first, err));
-    TRY(has_sides ? read_with_optional_sides(out, spec, err) : read_columns(out, err));
+    TRY(has_sides ? read_with_optional_sides(out, spec, err) : read_columns(out, spec, err));
     TRY(check_side_tables(out, spec->model, err));
     return add_inputs(out, spec, err);
 }

@@ -12,6 +12,7 @@
 #include "data/feature/item_columns.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/prepared/rows/shown_columns.h"
+#include "data/raw/nested_columns.h"
 #include "data/raw/raw.h"
 
 enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4, AS_WRITTEN = 16 };
@@ -295,9 +296,10 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
     struct ranking *ranking = NULL;
     struct keep_request all[] = {*keep, {.option = "ranking.scores"}};
     TRY(raw_columns_read(data, source, &columns, err));
-    enum status st = ST_OK;
+    enum status st = nested_columns_add(source, keep->names, NULL, keep->n_shown, &columns, err);
     /* Rows keep the input columns of the named scores, if metrics are computed for those scores. */
-    if (layout_measures_named_scores(s->settings)) st = ranking_create(s->settings, NULL, 0, &ranking, err);
+    if (st == ST_OK && layout_measures_named_scores(s->settings))
+        st = ranking_create(s->settings, NULL, 0, &ranking, err);
     if (ranking) {
         all[1].names = ranking->columns;
         all[1].n = ranking->n_columns;

@@ -9,6 +9,7 @@ import contextlib
 import functools
 import glob
 import importlib.util
+import io
 import json
 import os
 import signal
@@ -18,19 +19,21 @@ import sys
 from dataclasses import replace
 from typing import IO, TYPE_CHECKING, Any
 
+from footer import annotate, read_annotations
+from kept_types import describe, leaf_types, plan_output
+from kept_values import of_copies
 from mtps_infer._batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, send
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Container, Iterable, Iterator
 
     Path = tuple[str, ...]  # names from a column down to a value; "" is the element of a list or map
 
 BATCH_BYTES = 4 << 20
 BATCH_ROWS = 8192
 DICTIONARY_BYTES = 12  # for each row of a batch
-EXACT_MARK = b"\xff\x01="  # begins a value of exact_value.h
-TEXT_MARK = b"\xff\x03"  # follows the body of such a time or list, and begins its text
 GROUP_BYTES = 32 << 20  # of a row group that is written
+KEPT_CATEGORIES = 1000  # a larger dictionary is copied only if it is ordered
 KEPT_SAMPLES = 256
 NEXT = b"n"
 READ_BYTES = 256 << 10  # of a column at a time
@@ -115,14 +118,15 @@ class File:
             i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
         ]
 
-    def _members(self, fields: Any, outer: str = "") -> Iterator[tuple[str, Any]]:
+    def _members(self, fields: Any, outer: str = "", whole: Container[str] = ()) -> Iterator[tuple[str, Any]]:
+        """The columns and the members of structs with their dotted names, but no members of the structs in `whole`."""
         for member in fields:
-            yield outer + member.name, member.type
-            if self.types.is_struct(member.type):
-                yield from self._members(member.type, f"{outer}{member.name}.")
+            yield outer + member.name, member
+            if self.types.is_struct(member.type) and outer + member.name not in whole:
+                yield from self._members(member.type, f"{outer}{member.name}.", whole)
 
     def maps(self) -> list[str]:
-        return [name for name, kind in self._members(self.schema) if self.types.is_map(kind)]
+        return [name for name, member in self._members(self.schema) if self.types.is_map(member.type)]
 
     def empty(self) -> Column:
         def column(name: str, kind: Any) -> Column:
@@ -133,25 +137,44 @@ class File:
         return Column("+s", 0, children=[column(m.name, m.type) for m in self.schema])
 
     def choose(self, names: list[str]) -> list[str]:
-        wanted, outer = set(names), prefixes(names)
-        members = self._members(self.schema)
-        return [name for name, kind in members if name in wanted or (name in outer and self.types.is_map(kind))]
+        wanted = set(names) | prefixes(names).intersection(self.maps())
+        return [name for name, _ in self._members(self.schema, whole=wanted) if name in wanted]
 
-    def describe_types(self, names: list[str]) -> bytes:
-        """The body of a TYPES message. A name that the file lacks has the type null, and only nulls give metadata."""
+    def _find(self, name: str, members: dict[str, Any]) -> tuple[Any, list[int]]:
+        """The field that a name of --keep means, and its leaves; or None. It is named as in the file."""
+        own = name if name in members else {other.lower(): other for other in members}.get(name.lower())
+        if own is not None:
+            return members[own].with_name(own), self.used([own])
+        for outer in prefixes([name]).intersection(self.maps()):
+            item = members[outer].type.item_field
+            if not self.types.is_struct(item.type) and not self.types.is_map(item.type):
+                return item.with_name(name), self.used([outer])[-len(leaf_types(item.type)) :]
+        return None, []
+
+    def _categories(self, field: Any) -> list[str] | None:
+        """The strings of a column's dictionary in its first row group, if they are worth copying."""
+        kind, groups = field.type, [g for g, n in enumerate(self.rows) if n]
+        if not self.types.is_dictionary(kind) or "string" not in str(kind.value_type) or not groups:
+            return None
+        batch = next(self.open(metadata=self.meta).iter_batches(1, groups[:1], [field.name], use_threads=False))
+        found = getattr(batch.column(0), "dictionary", None)  # a struct or a map has none
+        return list(found.to_pylist()) if found and (kind.ordered or len(found) <= KEPT_CATEGORIES) else None
+
+    def describe_types(self, names: list[str], annotations: list[str], has_pages: bool) -> bytes:
+        """The body of a TYPES message (kept_types.py)."""
         import pyarrow as pa
 
-        members = dict(self._members(self.schema))
-        in_any_case = {name.lower(): kind for name, kind in members.items()}
-
-        def type_of(name: str) -> Any:
-            maps = (members[outer].item_type for outer in prefixes([name]).intersection(self.maps()))
-            maps = (kind for kind in maps if not pa.types.is_struct(kind) and not pa.types.is_map(kind))
-            return members.get(name, in_any_case.get(name.lower(), next(maps, pa.null())))
-
-        marks = ({"only": "nulls"} if self._has_only_nulls(name) else None for name in names)
-        fields = [pa.field(name, type_of(name), metadata=mark) for name, mark in zip(names, marks)]  # noqa: B905 (Python 3.9)
-        return bytes(pa.schema(fields).serialize()).hex().encode() + b" "
+        members, fields, notes = dict(self._members(self.schema)), [], []
+        for name in names:
+            field, leaves = self._find(name, members)
+            fields.append(pa.field(name, pa.null()) if field is None else field)
+            own: dict[str, Any] = {"is_absent": field is None, "only_nulls": self._has_only_nulls(name)}
+            own["annotations"] = [annotations[i] for i in leaves]
+            own["int96"] = [self.meta.schema.column(i).physical_type == "INT96" for i in leaves]
+            if has_pages and (categories := self._categories(fields[-1])):
+                own["categories"] = categories
+            notes.append(own)
+        return describe(fields, notes, self.meta.metadata or {})
 
     def _has_only_nulls(self, name: str) -> bool:
         """Whether the statistics show that this column has no value."""
@@ -319,110 +342,6 @@ def send_rows(to: Connection, file: File, chosen: list[str], groups: range, requ
             to.wait()
 
 
-def is_lossless(kind: Any, wider: Any) -> bool:
-    """Whether the type to which pyarrow has promoted `kind` holds all of its values."""
-    import pyarrow as pa
-
-    types = pa.types
-    if types.is_struct(kind):
-        return all(is_lossless(member.type, wider.field(member.name).type) for member in kind)
-    if types.is_nested(kind):
-        return all(is_lossless(kind.field(i).type, wider.field(i).type) for i in range(kind.num_fields))
-    if kind == wider or not (types.is_integer(kind) or types.is_decimal(kind)):
-        return True
-    if not types.is_decimal(wider):
-        return bool(types.is_integer(kind) and kind.bit_width < wider.bit_width)
-    digits = len(str(2**kind.bit_width)) if types.is_integer(kind) else kind.precision - kind.scale
-    return bool(digits <= wider.precision - wider.scale)
-
-
-def common_type(name: str, kinds: list[Any]) -> Any:
-    """The type that holds a column's values from all files, in which it has these types; or else strings."""
-    import pyarrow as pa
-
-    kinds = [kind for kind in kinds if kind != pa.null()] or [pa.string()]
-    if all(map(pa.types.is_dictionary, kinds)):  # the order of the categories is not known
-        index = kinds[0].index_type if len(kinds) == 1 else pa.int32()
-        return pa.dictionary(index, common_type(name, [kind.value_type for kind in kinds]))
-    kinds = list(dict.fromkeys(kind.value_type if pa.types.is_dictionary(kind) else kind for kind in kinds))
-    if len(kinds) == 1:
-        return kinds[0]
-    with contextlib.suppress(pa.ArrowException):
-        wider = pa.unify_schemas([pa.schema([(name, kind)]) for kind in kinds], promote_options="permissive").types[0]
-        if all(is_lossless(kind, wider) for kind in kinds):
-            return wider
-    return pa.string()
-
-
-def of_items(items: Any, kind: Any, depth: int) -> Any:
-    """Turns a binary array with the items of exact_value.h into an array of this type."""
-    import pyarrow as pa
-    import pyarrow.compute as pc
-
-    types = pa.types
-    if kind == pa.null():
-        return pa.nulls(len(items))
-    if hasattr(kind, "storage_type"):
-        return pa.ExtensionArray.from_storage(kind, of_items(items, kind.storage_type, depth))
-    if types.is_dictionary(kind):
-        return of_items(items, kind.value_type, depth).dictionary_encode().cast(kind)
-    is_null = pc.invert(pc.starts_with(items, "=")).fill_null(True)
-    if types.is_nested(kind):
-        return of_nested(pc.split_pattern(items.fill_null(b""), bytes([0xFF, ord("A") + depth])), is_null, kind, depth)
-    bodies = pc.if_else(is_null, pa.nulls(len(items), items.type), pc.binary_replace_slice(items, 0, 1, b""))
-    if "string" in str(kind) or "binary" in str(kind):
-        values = pc.replace_substring(bodies, b"\xff\xfe", b"\xff")
-        return (values.view(pa.string()) if "string" in str(kind) else values).cast(kind)
-    texts = bodies.view(pa.string())
-    if not types.is_temporal(kind):
-        return (texts.cast(pa.float32()) if kind == pa.float16() else texts).cast(kind)
-    scale = 3 * ["s", "ms", "us", "ns"].index(getattr(kind, "unit", "s"))
-    ticks = texts.cast(pa.decimal128(38, scale)).view(pa.decimal128(38, 0)).cast(pa.int64())
-    counted = pa.date32() if types.is_date(kind) else kind
-    return ticks.cast(pa.int32() if counted.bit_width == 32 else pa.int64()).view(counted).cast(kind)
-
-
-def of_nested(parts: Any, is_null: Any, kind: Any, depth: int) -> Any:
-    """Makes lists, maps or structs. Each list of `parts` has the start of such a value, and then its items."""
-    import pyarrow as pa
-    import pyarrow.compute as pc
-
-    lists = pc.list_slice(parts, 1)
-    if not pa.types.is_map(kind) and not pa.types.is_struct(kind):
-        items = of_items(lists.values, kind.value_type, depth + 1)
-        return pa.ListArray.from_arrays(lists.offsets, items, mask=is_null).cast(kind)
-    offsets, keys, values = pc.divide(lists.offsets, 2).cast(pa.int32()), lists.values[::2], lists.values[1::2]
-    if pa.types.is_map(kind):
-        keys, values = of_items(keys, kind.key_type, depth + 1), of_items(values, kind.item_type, depth + 1)
-        gaps = pa.concat_arrays([is_null, pa.array([False])])
-        return pa.MapArray.from_arrays(pc.if_else(gaps, None, offsets), keys, values).cast(kind)
-    by_name = pa.MapArray.from_arrays(offsets, keys, values)
-    found = (pc.map_lookup(by_name, pa.scalar(f"={member.name}".encode()), "first") for member in kind)
-    # A required member needs some value even in a null struct.
-    filled = (items if kind[i].nullable else items.fill_null(b"=0") for i, items in enumerate(found))
-    members = [of_items(items, kind[i].type, depth + 1) for i, items in enumerate(filled)]
-    return pa.StructArray.from_arrays(members, fields=list(kind), mask=is_null)
-
-
-def of_copies(cells: Any, kind: Any) -> Any:
-    """Restores a column of --keep. A cell is an exact value, or else the value's text, which is empty for a null."""
-    import pyarrow as pa
-    import pyarrow.compute as pc
-
-    if pc.any(pc.match_substring(cells, TEXT_MARK)).as_py():
-        both = b"(?s)^" + EXACT_MARK + b"(.*)" + TEXT_MARK + b"(.*)"
-        cells = pc.replace_substring_regex(cells, both, EXACT_MARK + (b"\\2" if kind == pa.string() else b"\\1"))
-    is_exact, is_empty = pc.starts_with(cells, EXACT_MARK), pc.equal(pc.binary_length(cells), 0)
-    marked = pc.if_else(is_empty, cells, pc.binary_replace_slice(cells, 0, 0, b"="))
-    items = pc.if_else(is_exact, pc.binary_replace_slice(cells, 0, len(EXACT_MARK) - 1, b""), marked)
-    is_text = pc.invert(pc.or_(is_exact, is_empty))
-    if not pa.types.is_temporal(kind) or not pc.any(is_text).as_py():
-        return of_items(items, kind, 0)
-    # A time from the name of a partition's folder is in ISO 8601.
-    times = pc.if_else(is_text, cells, None).view(pa.string()).cast(kind)
-    return pc.coalesce(times, of_items(pc.if_else(is_text, None, items), kind, 0))
-
-
 def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
     """Turns the blocks of row_encoder.h into record batches."""
     import pyarrow as pa
@@ -446,41 +365,54 @@ def received_batches(source: Connection, schema: Any) -> Iterator[Any]:
         yield pa.RecordBatch.from_arrays([column(kind, *head) for kind in schema.types], schema=schema)
 
 
+class Sink(io.RawIOBase):
+    """An output file whose end can be held back, so that its footer can be changed."""
+
+    def __init__(self, out: IO[bytes]) -> None:
+        self.to = out
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, data: Any) -> int:
+        return self.to.write(data)
+
+
 def write(source: Connection, descriptor: int, columns: list[list[str]], described_types: str) -> None:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    inputs = [pa.ipc.read_schema(pa.py_buffer(bytes.fromhex(word))) for word in described_types.split()]
-    n_copies = len(inputs[0]) if inputs else 0
-    own = {"vector": pa.list_(pa.float32()), "copy": pa.binary() if inputs else pa.string()}
+    own = {"vector": pa.list_(pa.float32()), "copy": pa.binary() if described_types else pa.string()}
     schema = pa.schema([(name, own[kind] if kind in own else pa.type_for_alias(kind)) for name, kind in columns])
     batches, texts = received_batches(source, schema), [name for name, kind in columns if kind in ("string", "copy")]
     # The floats of a vector do not shrink, and nobody selects rows by their range.
     scalars = [name for name, kind in columns if kind != "vector"]
     compression = dict.fromkeys(scalars, "snappy") if len(scalars) < len(columns) else "snappy"
-    options = {"use_dictionary": texts, "compression": compression, "write_statistics": scalars}
+    options: dict[str, Any] = {"use_dictionary": texts, "compression": compression, "write_statistics": scalars}
     try:
-        for i in range(n_copies):
-            fields = [file.field(i) for file in inputs]
-            filled = [one for one in fields if not one.metadata and one.type != pa.null()]
-            kind = common_type(inputs[0].names[i], [one.type for one in filled or fields])
-            schema = schema.set(i, schema.field(i).with_type(kind))
+        output = plan_output(schema, described_types)
+        options.update(version="2.6", use_deprecated_int96_timestamps=output.has_int96)
 
         def restored(group: list[Any]) -> Any:
-            table = pa.Table.from_batches(group)
-            copies = [of_copies(table.column(i).combine_chunks(), schema.types[i]) for i in range(n_copies)]
-            return pa.Table.from_arrays(copies + table.columns[n_copies:], schema=schema)
+            arrays = pa.Table.from_batches(group).columns
+            for i, categories in enumerate(output.categories):
+                arrays[i] = of_copies(arrays[i].combine_chunks(), output.schema.field(i).type, categories)
+            return pa.Table.from_arrays(arrays, schema=output.schema)
 
-        with open(descriptor, "wb", closefd=False) as out, pq.ParquetWriter(out, schema, **options) as file:
-            group, size = [], 0
-            for batch in batches:
-                group.append(batch)
-                size += batch.get_total_buffer_size()
-                if size >= GROUP_BYTES:
+        with open(descriptor, "wb", closefd=False) as out:
+            sink, tail = Sink(out), io.BytesIO()
+            with pq.ParquetWriter(sink, output.schema, **options) as file:
+                group, size = [], 0
+                for batch in batches:
+                    group.append(batch)
+                    size += batch.get_total_buffer_size()
+                    if size >= GROUP_BYTES:
+                        file.write_table(restored(group))
+                        group, size = [], 0
+                if group:
                     file.write_table(restored(group))
-                    group, size = [], 0
-            if group:
-                file.write_table(restored(group))
+                sink.to = tail
+            out.write(annotate(tail.getvalue(), output.annotations))
     finally:  # mtps hears of an error only after its last block
         for _ in batches:
             pass
@@ -497,7 +429,7 @@ def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
         return
     file = File(f"/proc/self/fd/{descriptor}")
     if "types" in request:
-        to.send(TYPES, [file.describe_types(request["types"])])
+        to.send(TYPES, [file.describe_types(request["types"], read_annotations(descriptor), "sparse" not in request)])
         return
     groups = range(len(file.rows))[request["begin"] : request["end"]]
     if "sample" in request:

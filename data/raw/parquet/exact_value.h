@@ -1,5 +1,5 @@
 /* An *exact value* is a text that holds a value of a Parquet file as it is stored there, before any normalising or
- * marker of missing values. It carries a column of --keep to a Parquet output, where decoder.py restores its type.
+ * marker of missing values. It carries a column of --keep to a Parquet output, where kept_values.py restores it.
  *
  *   exact value   EXACT_VALUE_MARK and a body
  *   item          nothing for a null, or else = and a body

@@ -21,9 +21,24 @@
 static const char bootstrap[] = "# the Parquet decoder of mtps\n"
                                 "import sys\n"
                                 "sys.path[:] = filter(None, sys.path)\n"
-                                "batches = sys.modules['mtps_infer._batches'] = type(sys)('mtps_infer._batches')\n"
-                                "exec(sys.stdin.buffer.read(int(sys.argv[1])), vars(batches))\n"
-                                "exec(sys.stdin.buffer.read(int(sys.argv[2])))\n";
+                                "for word in sys.argv[1:]:\n"
+                                "    name, size = word.split('=')\n"
+                                "    module = sys.modules.setdefault(name, type(sys)(name))\n"
+                                "    exec(sys.stdin.buffer.read(int(size)), vars(module))\n";
+
+/* The decoder's modules, each after those that it imports. */
+static const struct python_module {
+    const char *name;
+    const unsigned char *source;
+    const size_t *bytes;
+} modules[] = {
+    {"mtps_infer._batches", batches_py, &batches_py_bytes},
+    {"footer", footer_py, &footer_py_bytes},
+    {"kept_types", kept_types_py, &kept_types_py_bytes},
+    {"kept_values", kept_values_py, &kept_values_py_bytes},
+    {"__main__", decoder_py, &decoder_py_bytes},
+};
+enum { N_MODULES = sizeof modules / sizeof *modules };
 
 enum { NEXT = 'n', ABANDON = 'a' }; /* what the decoder is told during an answer */
 
@@ -139,8 +154,9 @@ static enum status greet(const char *python, struct error *err)
 {
     struct parquet_message m;
     char text[400], why[512] = "cannot import it: ";
-    if (!send_all(decoder.control, batches_py, batches_py_bytes) ||
-        !send_all(decoder.control, decoder_py, decoder_py_bytes) || !read_all(decoder.control, &m, sizeof m))
+    size_t sent = 0;
+    while (sent < N_MODULES && send_all(decoder.control, modules[sent].source, *modules[sent].bytes)) sent++;
+    if (sent < N_MODULES || !read_all(decoder.control, &m, sizeof m))
         return no_library(python, "is not a working Python 3.9 or later", err);
     if (m.kind == MESSAGE_END) return ST_OK;
     size_t n = m.bytes < sizeof text ? m.bytes : sizeof text, at = strlen(why);
@@ -152,11 +168,13 @@ static enum status greet(const char *python, struct error *err)
 
 static enum status start_with(const char *python, struct error *err)
 {
-    char sizes[2][24];
+    char words[N_MODULES][48];
     int ends[2];
-    snprintf(sizes[0], sizeof sizes[0], "%zu", batches_py_bytes);
-    snprintf(sizes[1], sizeof sizes[1], "%zu", decoder_py_bytes);
-    const char *argv[] = {python, "-c", bootstrap, sizes[0], sizes[1], NULL};
+    const char *argv[3 + N_MODULES + 1] = {python, "-c", bootstrap};
+    for (size_t i = 0; i < N_MODULES; i++) {
+        snprintf(words[i], sizeof words[i], "%s=%zu", modules[i].name, *modules[i].bytes);
+        argv[3 + i] = words[i];
+    }
     TRY(open_pair(ends, err));
     const struct child_spec spec = {.argv = argv,
                                     .in.fd = ends[1],

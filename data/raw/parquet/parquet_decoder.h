@@ -15,8 +15,8 @@
  * batches need, and the decoder reads them once it is asked for another message.
  *
  * The request "write": [[NAME, TYPE], ...] makes it write the file instead, from the blocks of
- * data/writer/row_encoder.h. It answers after a block without rows. With "types": TEXT, the bodies of TYPES
- * for all input files, the leading columns of the type "copy" get those types.
+ * data/writer/row_encoder.h. It answers after a block without rows. With "types": TEXT, which is from
+ * raw_parquet_put_types(), the leading columns of the type "copy" get those types.
  *
  * Requests go over a socket. The decoder prepares one message ahead, and copies it into
  * shared memory when it is asked for it. Different threads may use different connections. */
@@ -37,7 +37,7 @@ enum parquet_message_kind {
     MESSAGE_GROUPS, /* the number of rows before the first selected row group, then a parquet_group for each */
     MESSAGE_NO_LIBRARY,
     MESSAGE_SPANS, /* the byte ranges that the next batches need, as parquet_span in ascending order */
-    MESSAGE_TYPES  /* an Arrow schema of the named columns in hexadecimal digits, and a space */
+    MESSAGE_TYPES  /* the types of the named columns (kept_types.py) in hexadecimal digits, and a space */
 };
 enum { MESSAGE_FROM_FRAME = 1 };
 
@@ -78,8 +78,8 @@ struct parquet_memory {
 };
 struct parquet_memory parquet_decoder_memory(void);
 
-/* The sources of decoder.py and serve/python/mtps_infer/_batches.py. */
-extern const unsigned char decoder_py[], batches_py[];
-extern const size_t decoder_py_bytes, batches_py_bytes;
+/* The sources of the Python files in this folder, and of serve/python/mtps_infer/_batches.py. */
+extern const unsigned char decoder_py[], footer_py[], kept_types_py[], kept_values_py[], batches_py[];
+extern const size_t decoder_py_bytes, footer_py_bytes, kept_types_py_bytes, kept_values_py_bytes, batches_py_bytes;
 
 #endif

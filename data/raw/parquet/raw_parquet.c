@@ -9,6 +9,7 @@
 #include "data/raw/parquet/arrow_datum.h"
 #include "data/raw/parquet/arrow_rows.h"
 #include "data/raw/parquet/parquet_file.h"
+#include "data/raw/raw_path.h"
 
 enum {
     SPREAD_FILES = 48, /* evenly spaced files whose column names are read */
@@ -130,17 +131,22 @@ static bool has_all(const struct raw_names *found, const struct list_cfg *sought
     return true;
 }
 
+/* Whether the names of columns are read from file i of n. */
+static bool is_sampled(size_t i, size_t n)
+{
+    return raw_parquet_names_are_complete(n) || i % (n / SPREAD_FILES + 1) == 0 || i + LAST_FILES >= n;
+}
+
 static enum status names(void *self, struct raw_names *out, struct error *err)
 {
     struct parquet_rows *r = self;
     size_t n = r->spec.n_files;
-    size_t step = raw_parquet_names_are_complete(n) ? 1 : n / SPREAD_FILES + 1;
     uint64_t rows = 0;
     for (size_t i = 0; i < n; i++)
-        if (i % step == 0 || i + LAST_FILES >= n) parquet_sparse_expect(r->spec.files[i]);
+        if (is_sampled(i, n)) parquet_sparse_expect(r->spec.files[i]);
     for (size_t i = 0; i < n; i++)
-        if (i % step == 0 || i + LAST_FILES >= n || !out->n) TRY(add_names(r, r->spec.files[i], &rows, out, err));
-    if (step <= 1) return ST_OK;
+        if (is_sampled(i, n) || !out->n) TRY(add_names(r, r->spec.files[i], &rows, out, err));
+    if (raw_parquet_names_are_complete(n)) return ST_OK;
     for (size_t i = 0; i < n && !has_all(out, &r->spec.want->source->columns); i++)
         TRY(add_names(r, r->spec.files[i], &rows, out, err));
     return ST_OK;
@@ -266,20 +272,92 @@ const struct raw_kind raw_parquet_kind = {.split = split,
 
 /* ---- the types of columns ---- */
 
+/* Lists the files of a source in *files (mem_free). *n is 0 unless they are Parquet files. */
+static enum status list_files(const struct source_cfg *source, struct raw_form *form, const char ***files, size_t *n,
+                              struct error *err)
+{
+    TRY(raw_expand(source, files, n, err));
+    const enum status st = raw_convert_form(source, *files, *n, form, err);
+    if (st != ST_OK) mem_free((void *)*files);
+    if (st == ST_OK && !form->parquet) *n = 0;
+    return st;
+}
+
+/* Appends the value that each column has in the names of a file's folders, in hexadecimal digits and with a comma. */
+static void put_folders(const char *file, const char *const *names, size_t n_names, struct buffer *out)
+{
+    char value[RAW_PATH_TEXT];
+    for (size_t i = 0; i < n_names; i++) {
+        const int n = raw_path_value(file, names[i], value);
+        for (int k = 0; k < n; k++) buffer_printf(out, "%02x", (unsigned char)value[k]);
+        buffer_puts(out, ",");
+    }
+}
+
 enum status raw_parquet_put_types(const struct source_cfg *source, const char *const *names, size_t n_names,
                                   struct buffer *out, struct error *err)
 {
-    const struct parquet_selection types = {.columns = names, .n_columns = n_names, .types = out};
+    struct buffer body = {0};
+    const struct parquet_selection types = {.columns = names, .n_columns = n_names, .types = &body};
     struct parquet_file f = {0};
     struct raw_form form;
     const char **files;
     size_t n;
-    TRY(raw_expand(source, &files, &n, err));
-    enum status st = raw_convert_form(source, files, n, &form, err);
-    for (size_t i = 0; st == ST_OK && form.parquet && i < n; i++) {
+    TRY(list_files(source, &form, &files, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        buffer_clear(&body);
         st = raw_convert_check(&form, files[i], err);
         if (st == ST_OK) st = parquet_file_open(&f, files[i], &types, err);
+        out->failed |= body.failed;
+        if (st != ST_OK || !body.n) continue; /* a stored data frame has no types */
+        put_folders(files[i], names, n_names, out);
+        buffer_add(out, body.text, body.n);
     }
+    buffer_close(&body);
+    parquet_file_close(&f);
+    mem_free((void *)files);
+    return st;
+}
+
+/* ---- structs and maps ---- */
+
+/* Adds the names of the structs and maps in `parent`. *name has the dotted name of that, with a dot at its end. */
+static enum status add_nested(const struct arrow_column *parent, struct buffer *name, struct raw_names *out,
+                              struct error *err)
+{
+    const size_t outer = name->n;
+    for (const struct arrow_column *c = parent->children; c < parent->children + parent->n_children; c++) {
+        size_t index;
+        if (c->type != ARROW_STRUCT && c->type != ARROW_MAP) continue;
+        name->n = outer;
+        buffer_add(name, c->name.s, c->name.n);
+        buffer_puts(name, ".");
+        if (name->failed) return mem_error(err, "the names of columns", name->n);
+        TRY(raw_names_add(out, (struct text){name->text, name->n - 1}, &index, err));
+        if (c->type == ARROW_STRUCT) TRY(add_nested(c, name, out, err));
+    }
+    return ST_OK;
+}
+
+enum status raw_parquet_nested_names(const struct source_cfg *source, struct raw_names *out, struct error *err)
+{
+    struct parquet_file f = {0};
+    struct buffer name = {0};
+    struct raw_form form;
+    const char **files;
+    size_t n;
+    TRY(list_files(source, &form, &files, &n, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
+        const struct arrow_batch *batch = NULL;
+        if (!is_sampled(i, n)) continue;
+        buffer_clear(&name);
+        st = open_sample(&f, files[i], 1, err);
+        if (st == ST_OK) st = parquet_file_next(&f, &batch, err);
+        if (st == ST_OK && batch) st = add_nested(batch->columns, &name, out, err);
+    }
+    buffer_close(&name);
     parquet_file_close(&f);
     mem_free((void *)files);
     return st;

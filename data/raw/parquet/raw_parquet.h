@@ -21,10 +21,14 @@ extern const struct raw_kind raw_parquet_kind;
  * of them is read. */
 bool raw_parquet_names_are_complete(size_t n_files);
 
-/* Appends the types that these columns have in each Parquet file of a source, for the request to write a file
- * (parquet_decoder.h). It appends nothing for other formats. */
+/* Appends a word for each Parquet file of a source, for the request to write a file (parquet_decoder.h). It has the
+ * values of these columns in the names of the file's folders, and the body of TYPES. Other formats give nothing. */
 enum status raw_parquet_put_types(const struct source_cfg *source, const char *const *names, size_t n_names,
                                   struct buffer *out, struct error *err) MUST_USE;
+
+/* Adds the names of a source's structs and maps, which are not among those of its columns. Other formats have none. */
+enum status raw_parquet_nested_names(const struct source_cfg *source, struct raw_names *out,
+                                     struct error *err) MUST_USE;
 
 /* Appends about n_rows rows of the source's map columns as JSON Lines, so that `init` can
  * tell maps of ids to weights from maps of named values. */

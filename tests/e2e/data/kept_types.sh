@@ -6,7 +6,7 @@ python=$(python_with pyarrow) || skip "no Python has pyarrow (launch/install.sh 
 export MTPS_PYTHON=$python
 
 cat >kept.py <<'PY'
-import csv, datetime, decimal, os, subprocess
+import csv, datetime, decimal, json, os, subprocess
 import pyarrow as pa, pyarrow.parquet as pq
 
 N = 1100  # more than a block
@@ -31,6 +31,11 @@ CYCLES = {
     "history": (pa.list_(pa.int32()), [[], [None], [1, 2]]),
     "vector": (pa.list_(pa.float32()), [[0.1, 2.0]]),
     "pairs": (pa.list_(pair), [[{"id": 1, "n": 2, "tags": ["", None]}, None], [{"id": None, "n": 3, "tags": None}]]),
+    "pair": (pair, [{"id": None, "n": -1, "tags": []}]),
+    "sealed": (pa.struct([pa.field("key", pa.binary(3), nullable=False)]), [{"key": b"abc"}]),
+    "by_number": (pa.map_(pa.int32(), pair), [[(2, {"id": 1, "n": 2, "tags": None}), (1, None)], []]),
+    "no_keys": (pa.map_(pa.string(), pa.int8()), [[]]),
+    "nothing": (pa.null(), []),
     "maps": (pa.list_(pa.map_(pa.string(), pa.binary())), [[[("k", b"\xffB"), ("", None)], None, []]]),
 }
 columns = {name: pa.array([[*values, None][n % (len(values) + 1)] for n in range(N)], kind) for name, (kind, values) in CYCLES.items()}
@@ -62,14 +67,15 @@ def expect(got, want, names):
 mtps("train", "job.yaml", "--run-dir", "run")
 mtps("export", "run", "-o", "bundle")
 for model in "run", "bundle":
-    got = kept([*columns, "user", "about.age", "counts.a"], "predict", model, "log.parquet")
-    expect(got, log, [*columns, "user"])
+    got = kept([*columns, "user", "about.age", "counts.a", *nested], "predict", model, "log.parquet")
+    expect(got, log, [*columns, "user", *nested])
     assert got["click"].null_count == 1, "the row that cannot be scored keeps its columns too"
     odd = [n if n % 2 else None for n in range(N)]
     expect(got, {"about.age": pa.array(odd), "counts.a": pa.array(odd, pa.int16())}, ["about.age", "counts.a"])
     expect(kept(columns, "predict", model, "log.parquet", "--where", "row >= 1090"), log[1090:], columns)
-    mtps("predict", model, "log.parquet", "--keep", "day,member,coupon", "-o", "out.csv")
-    assert list(csv.reader(open("out.csv")))[1][:3] == ["2024-03-18", "true", ""]
+    mtps("predict", model, "log.parquet", "--keep", "day,member,coupon,About", "-o", "out.csv")
+    rows = list(csv.reader(open("out.csv")))
+    assert rows[1][:4] == ["2024-03-18", "true", "", ""] and json.loads(rows[2][3]) == {"age": 1}, rows[:3]
 
 # The files of a source differ in types, lack columns, and repeat those of their folders.
 days = [datetime.date(2024, 3, 1), datetime.date(2024, 3, 2)]
@@ -90,11 +96,59 @@ rows = list(csv.DictReader(open("out.csv")))
 assert rows[0]["big"] == str(2**60 + 1) and rows[0]["date"] == "2024-03-01", rows
 expect(kept(texts, "predict", "run", "parts"), pa.Table.from_pylist(rows), texts)
 
+# Spark means instants by INT96, and has other types only in its own schema.
+SPARK = b"org.apache.spark.sql.parquet.row.metadata"
+few = {name: cells[:2] for name, cells in inputs.items()}
+times = [datetime.datetime(2024, 3, 31, 1, 30, 0, 500000), datetime.datetime(9999, 1, 1, 0, 0, 0, 1)]
+spark = pa.table({"at": times, "visit": [{"at": at, "n": 1} for at in times], "wait": [5, None], **few})
+fields = [{"name": "wait", "type": "interval day to second", "nullable": True, "metadata": {}}]
+os.makedirs("spark/hour=7/date=2024-03-01/code=07")
+with pq.ParquetWriter("spark/hour=7/date=2024-03-01/code=07/0.parquet", spark.schema, use_deprecated_int96_timestamps=True, store_schema=False) as file:
+    file.write_table(spark)
+    file.add_key_value_metadata({SPARK: json.dumps({"type": "struct", "fields": fields}), "org.apache.spark.legacyINT96": ""})
+got = kept(["wait", "hour", "date", "code"], "predict", "run", "spark")
+assert got.to_pylist()[0] == {"wait": 5, "hour": 7, "date": days[0], "code": "07", "click": got["click"][0].as_py()}
+assert [(f["name"], f["type"]) for f in json.loads(got.schema.metadata[SPARK])["fields"]] == [
+    ("wait", "interval day to second"), ("hour", "long"), ("date", "date"), ("code", "string"), ("click", "float")]
+assert b"org.apache.spark.legacyINT96" in got.schema.metadata
+kept(["at", "visit"], "predict", "run", "spark")
+file = pq.ParquetFile("out.parquet", coerce_int96_timestamp_unit="us")
+assert [column.physical_type for column in file.schema] == ["INT96", "INT96", "INT64", "FLOAT"]
+expect(file.read(), spark, ["at", "visit"])
+utc = pa.timestamp("us", "UTC")
+later = spark.cast(spark.schema.set(0, pa.field("at", utc)).set(1, pa.field("visit", pa.struct([("at", utc), ("n", pa.int64())]))))
+pq.write_table(later, "spark/later.parquet", store_schema=False)
+got = kept(["at", "visit"], "predict", "run", "spark")
+expect(got.flatten(), pa.concat_tables([later, later]).flatten(), ["at", "visit.n", "visit.at"])
+
+# pandas and polars have their types in metadata, and the order of categories in the dictionary.
+sizes = pa.DictionaryArray.from_arrays(pa.array([2, 0], pa.int8()), ["S", "M", "L"], ordered=True)
+entry = {"name": "click", "field_name": "click", "pandas_type": "int64", "numpy_type": "Int64", "metadata": None}
+frame = pa.table(few).append_column(pa.field("size", sizes.type, metadata={"_PL_ENUM_VALUES2": "1;S1;M1;L"}), [sizes])
+pq.write_table(frame.replace_schema_metadata({"pandas": json.dumps({"index_columns": ["user"], "columns": [entry]})}), "frame.parquet")
+got = kept(["size", "click"], "predict", "run", "frame.parquet")
+assert got.field("size").equals(frame.field("size"), check_metadata=True) and got["size"].chunk(0).equals(sizes), got
+about = got.schema.pandas_metadata
+assert about["columns"] == [{**entry, "name": "click_input", "field_name": "click_input"}] and not about["index_columns"]
+
+# DuckDB has its types in Parquet's annotations, of which pyarrow writes only some.
+names = ["id", "wait", "clock", "zoned", "json", "inner", "by_id", "inner.id"]
+source = pq.ParquetFile("duckdb.parquet")
+got = kept(names, "predict", "run", "duckdb.parquet")
+kinds = [[str(column.logical_type) for column in file.schema] for file in (source, pq.ParquetFile("out.parquet"))]
+assert kinds[1][:-1] == kinds[0][3:] + ["UUID"] and "Interval" in kinds[1], kinds
+expect(got, source.read(), names[:-1])
+
 mtps("train", "feed.yaml", "--run-dir", "feed")
 pq.write_table(log[:4], "users.parquet")
 lists = kept(["user", *columns], "recommend", "feed", "users.parquet", "--top-k", "2", "--keep-seen")
 expect(lists, log.take([0, 0, 1, 1, 2, 2, 3, 3]), ["user", *columns])
 PY
+# DuckDB 2.0.1 has written this file from:
+#   SELECT 1 AS user, 'i1' AS item, '1' AS price, uuid() AS id, INTERVAL '1 month 2 days 3.5 seconds' AS wait,
+#     TIME '10:00' AS clock, TIMETZ '10:00:00+02' AS zoned, '{"a": 1}'::JSON AS json, {'id': uuid()} AS inner,
+#     MAP {uuid(): INTERVAL 2 DAY} AS by_id
+cp "$TOP/tests/e2e/data/duckdb.parquet" .
 cat >job.yaml <<'YAML'
 data: {train: {files: log.parquet, missing: ["", NA, "-1"]}}
 features: [user, item, {name: price, kind: dense}]
