@@ -175,8 +175,9 @@ static enum status survey_rows(const struct session *s, const struct held_rows_s
     return survey_labels(s, rows.n_inserted > 2 * n_missing, spec, out, err);
 }
 
-static bool may_have_imports(struct ckpt *source)
+static bool may_have_imports(struct ckpt *source, const struct held_rows_spec *spec)
 {
+    if (source && ckpt_lacks_import_marks(source) && !spec->is_self_made) return true;
     for (size_t i = 0; source && i < ckpt_n_tables(source); i++)
         if (ckpt_table_got_vectors(source, ckpt_table(source, i)->name)) return true;
     return false;
@@ -185,7 +186,7 @@ static bool may_have_imports(struct ckpt *source)
 enum status held_rows_survey(const struct session *s, const struct held_rows_spec *spec, bool *out, struct error *err)
 {
     TRY(survey_rows(s, spec, out, err));
-    if (!*out || !may_have_imports(s->hot)) return ST_OK;
+    if (!*out || !may_have_imports(s->hot, spec)) return ST_OK;
     *out = false;
     log_line(spec->level, "hot",
              "the source has imported vectors, or descends from a model that is too old to rule them out, "

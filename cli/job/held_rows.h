@@ -28,6 +28,7 @@ struct held_rows_spec {
     bool keeps_old_files; /* the old files are known to have their rows, so only their labels are checked */
     bool accepts_deleted; /* a few rows may have been deleted, and not only corrected */
     bool checks_counters; /* the files must also reach back to the first row that the counters hold */
+    bool is_self_made;    /* the job has trained the source from nothing, so only a mark could show an import */
     enum log_level level; /* of the lines on lost labels and imported vectors */
     const char *remedy;   /* how the user trains from scratch anyway */
 };

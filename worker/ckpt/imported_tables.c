@@ -40,7 +40,7 @@ enum status store_imported(const struct run_parts *state, struct state_arrays *o
         if (name) state_arrays_lend(out, &mark, 1);
     }
     const struct named_array all_marked = state_bytes(CKPT_MARKED, "\1", 1);
-    state_arrays_lend(out, &all_marked, 1);
+    if (!s->lacks_import_marks) state_arrays_lend(out, &all_marked, 1);
     for (size_t t = 0; s->scales && t < s->tables->n; t++) {
         if (s->scales[t] == 1) continue;
         const char *name = arena_printf(&out->arena, CKPT_SCALE "%s", s->tables->name[t]);
@@ -53,6 +53,7 @@ enum status load_imported(struct run_parts *state, struct ckpt *from, struct err
 {
     struct session *s = state->session;
     TRY(make_marks(s, err));
+    s->lacks_import_marks = ckpt_lacks_import_marks(from);
     for (size_t t = 0; t < s->tables->n; t++) {
         s->imported[t] |= ckpt_table_is_imported(from, s->tables->name[t]);
         s->got_vectors[t] = ckpt_table_got_vectors(from, s->tables->name[t]);
@@ -73,6 +74,7 @@ enum status inherit_imported(struct run_parts *state, UNUSED struct ckpt *from, 
         const char *source = ckpt_table(p->ckpt, target->place)->name;
         state->session->imported[t] |= ckpt_table_is_imported(p->ckpt, source);
         state->session->got_vectors[t] = ckpt_table_got_vectors(p->ckpt, source);
+        state->session->lacks_import_marks = ckpt_lacks_import_marks(p->ckpt);
         state->session->scales[t] = target->scale > 0 ? target->scale : ckpt_table_scale(p->ckpt, source);
     }
     warn_if_spared(state->session);

@@ -30,13 +30,20 @@ static inline bool ckpt_table_is_imported(struct ckpt *c, const char *table)
     return !strcmp(ckpt_meta(c)->run_uuid, CKPT_IMPORT_UUID);
 }
 
-/* Whether the table may have got imported vectors, also with counts. Those need not leave any trace in the rows, so
- * only the checkpoint's marks can rule them out. Its training state must have been read. */
+/* Whether the table is known to have got imported vectors, also with counts. The checkpoint's training state must have
+ * been read. */
 static inline bool ckpt_table_got_vectors(struct ckpt *c, const char *table)
 {
     char name[512];
     snprintf(name, sizeof name, CKPT_IMPORTED "%s", table);
-    return ckpt_find_state(c, name) || !ckpt_find_state(c, CKPT_MARKED);
+    return ckpt_find_state(c, name) || ckpt_table_is_imported(c, table);
+}
+
+/* Whether other tables may have got vectors too. Those with counts need not leave any trace in the rows, and older
+ * checkpoints have not marked them. The training state must have been read. */
+static inline bool ckpt_lacks_import_marks(struct ckpt *c)
+{
+    return !ckpt_find_state(c, CKPT_MARKED);
 }
 
 /* Returns a table's scale, which is 1 if it has none. The checkpoint's training state must have been read. */

@@ -167,6 +167,17 @@ def a_training_from_scratch_ends_the_doubt():
     assert SAID in train(f"--from={heir}", GROWN, CHANGED)[1]
 
 
+def an_older_chain_of_nights_gives_way_as_it_did():
+    """Vectors enter a chain only through the configuration's own source."""
+    for runs, keys in (("plain", []), ("started", [f"hot_start.from={old}"])):
+        night = ["retrain", "m.yaml", "--hot", "--test=3.csv", f"--runs={runs}", f"--publish={runs}-served", "--set=guard.ignore=[click]"]
+        mtps(*night, *options([*keys, "data.train=[1.csv, 2.csv]"]))
+        without_marks(f"{runs}/served")
+        log = mtps(*night, *options([*keys, "features=[user, item, tab]"]))
+        assert ("so a model is trained from scratch" in log) == (not keys), log
+        assert ("too old to rule them out" in log) == bool(keys), log
+
+
 def erasures_stay():
     source, _ = train()
     mtps("forget", source, "--id", "user=u7")
@@ -198,5 +209,6 @@ other_starts_stay_hot()
 imported_vectors_are_never_lost()
 unmarked_imports_are_never_lost()
 a_training_from_scratch_ends_the_doubt()
+an_older_chain_of_nights_gives_way_as_it_did()
 erasures_stay()
 changed_labels_are_named()
