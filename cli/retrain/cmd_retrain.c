@@ -86,10 +86,8 @@ static struct scratch_facts scratch_facts_of(const struct retraining *r)
         stop_rule_is_replaced(r->settings))
         return (struct scratch_facts){0};
     const uint64_t n = runs_since_source(&r->runs);
-    const uint64_t last = r->runs.number - 1;
-    return (struct scratch_facts){
-        n, .follows_scratch = n > 1 && runs_is_from_scratch(&r->runs, last) && runs_was_worse(&r->runs, last),
-        .has_own_source = !c->lacks_source && c->written->hot_start.from};
+    return (struct scratch_facts){n, .follows_scratch = n > 1 && runs_is_from_scratch(&r->runs, r->runs.number - 1) &&
+                                                        runs_was_worse(&r->runs, r->runs.number - 1)};
 }
 
 static enum status review_rows(void *retraining, struct job *j, bool *is_skipped, struct error *err)

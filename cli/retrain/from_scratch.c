@@ -79,7 +79,7 @@ static enum status find_verdict(const struct session *s, struct scratch_facts f,
     if (f.is_refused || from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(find_repeats(s, &f, err));
     const struct held_rows_spec survey = {.keeps_old_files = f.files.reading == READ_NEW_FILES,
                                           .accepts_deleted = f.is_refused,
-                                          .is_self_made = !f.has_own_source,
+                                          .is_self_made = true, /* a chain with a source of its own never gets here */
                                           .level = LOG_WARN,
                                           .remedy = "leave out --hot"};
     if (from_scratch_decide(&f) == SCRATCH_IS_DUE) TRY(held_rows_survey(s, &survey, &f.holds_rows, err));

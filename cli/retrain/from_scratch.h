@@ -19,7 +19,6 @@ struct scratch_facts {
      * sets it to 0 to forbid training from scratch. */
     uint64_t n_unpublished;
     bool follows_scratch; /* the previous run trained from scratch, and its model was not published */
-    bool has_own_source;  /* the user's configuration names a model or vectors to start from */
     bool is_refused;      /* true: the hot start's model was refused for publishing; false: it is not trained yet */
 
     struct file_decision files;
@@ -32,7 +31,7 @@ enum scratch_verdict { SCRATCH_IS_NEEDLESS, SCRATCH_WOULD_FORGET, SCRATCH_IS_DUE
 enum scratch_verdict from_scratch_decide(const struct scratch_facts *f);
 
 /* Decides whether to train from scratch, and tells the user. The leader calls it once a hot start has chosen its
- * rows. The caller sets the first four members of `f`, and the session gives the others. */
+ * rows. The caller sets the first three members of `f`, and the session gives the others. */
 enum status from_scratch_is_due(const struct session *s, struct scratch_facts f, bool *out, struct error *err) MUST_USE;
 
 #endif

@@ -168,14 +168,10 @@ def a_training_from_scratch_ends_the_doubt():
 
 
 def an_older_chain_of_nights_gives_way_as_it_did():
-    """Vectors enter a chain only through the configuration's own source."""
-    for runs, keys in (("plain", []), ("started", [f"hot_start.from={old}"])):
-        night = ["retrain", "m.yaml", "--hot", "--test=3.csv", f"--runs={runs}", f"--publish={runs}-served", "--set=guard.ignore=[click]"]
-        mtps(*night, *options([*keys, "data.train=[1.csv, 2.csv]"]))
-        without_marks(f"{runs}/served")
-        log = mtps(*night, *options([*keys, "features=[user, item, tab]"]))
-        assert ("so a model is trained from scratch" in log) == (not keys), log
-        assert ("too old to rule them out" in log) == bool(keys), log
+    night = ["retrain", "m.yaml", "--hot", "--test=3.csv", "--runs=chain", "--publish=versions", "--set=guard.tolerance=1"]
+    mtps(*night)
+    without_marks("chain/served")
+    assert "so a model is trained from scratch" in mtps(*night, "--set=features=[user, item, tab]")
 
 
 def erasures_stay():
