@@ -72,7 +72,7 @@ struct schema {
 /* Expands globs, resolves columns, parses every expression once (errors point
  * into the configuration), checks crosses, tables and label columns. columns:
  * what raw_columns_read() found; when labels_optional, label columns may be absent
- * (predict --input). */
+ * (predict --data). */
 enum status schema_build(const struct settings *s, const struct raw_columns *columns,
                          bool labels_optional, struct schema **out,
                          struct error *err) MUST_USE;
