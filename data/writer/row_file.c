@@ -4,6 +4,7 @@
 #include <archive_entry.h>
 #include <unistd.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/text/json_quote.h"
@@ -103,7 +104,9 @@ static enum status end_parquet(struct row_file *f, struct error *err)
     const char *bytes;
     TRY(row_file_write(f, (struct text){(const char *)empty_block, sizeof empty_block}, err));
     if (!parquet_decoder_next(f->parquet, &m, &bytes)) return parquet_failed(f, (struct text){0}, err);
-    return m.kind == MESSAGE_END ? ST_OK : parquet_failed(f, (struct text){bytes, m.bytes}, err);
+    if (m.kind != MESSAGE_END) return parquet_failed(f, (struct text){bytes, m.bytes}, err);
+    if (m.bytes) log_line(LOG_WARN, "data", "%.*s", (int)m.bytes, bytes); /* the writer's warning */
+    return ST_OK;
 }
 
 /* ---- all formats ---- */

@@ -378,7 +378,8 @@ class Sink(io.RawIOBase):
         return self.to.write(data)
 
 
-def write(source: Connection, descriptor: int, columns: list[list[str]], described_types: str) -> None:
+def write(source: Connection, descriptor: int, columns: list[list[str]], described_types: str) -> str:
+    """Writes the rows that mtps sends as a Parquet file. Returns a warning, which is empty if there is none."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
@@ -413,15 +414,13 @@ def write(source: Connection, descriptor: int, columns: list[list[str]], describ
                     file.write_table(restored(group))
                 sink.to = tail
             out.write(annotate(tail.getvalue(), output.annotations))
+        return output.warning
     finally:  # mtps hears of an error only after its last block
         for _ in batches:
             pass
 
 
 def answer(to: Connection, descriptor: int, request: dict[str, Any]) -> None:
-    if "write" in request:
-        write(to, descriptor, request["write"], request["types"])
-        return
     info = os.fstat(descriptor)
     version = (info.st_dev, info.st_ino, info.st_size, info.st_ctime_ns)
     if "sample" in request and version in to.samples:
@@ -459,8 +458,12 @@ def serve(connection: Connection) -> None:
         with contextlib.suppress(Abandoned):
             try:
                 asked = json.loads(request.decode("utf-8", "surrogateescape"))
-                answer(connection, files[0], asked)
-                connection.send(END)
+                if "write" in asked:
+                    warning = write(connection, files[0], asked["write"], asked["types"])
+                    connection.send(END, [warning.encode()] if warning else [])
+                else:
+                    answer(connection, files[0], asked)
+                    connection.send(END)
             except Exception as why:  # one line for people, whatever it is
                 connection.send(ERROR, [first_line(why)])
         os.close(files[0])

@@ -170,15 +170,24 @@ def common_type(name: str, kinds: list[Any]) -> Any:
 
 
 def folder_type(values: list[bytes], finds_dates: bool) -> Any:
-    """Returns the type of a column that is only in the names of folders, if it holds these values as they are spelt."""
+    """Returns the type of a column that is only in the names of folders.
+
+    Digits are an integer even after zeros, as for Spark and pyarrow. Otherwise the scores of hour=09 and of hour=10
+    would have two types."""
     import pyarrow as pa
 
-    if values and all(re.fullmatch(rb"0|-?[1-9][0-9]{0,17}", value) for value in values):
+    if values and all(re.fullmatch(rb"-?0*[0-9]{1,18}", value) for value in values):
         return pa.int64()
     with contextlib.suppress(pa.ArrowException):
         if values and finds_dates:
             return pa.array(values).cast(pa.string()).cast(pa.date32()).type
     return pa.string()
+
+
+def lost_zeros(name: str, values: list[bytes]) -> str:
+    """Returns a warning if one of these folders' integers may be a code. Two digits are usual in times and dates."""
+    code = next((value.decode() for value in values if re.fullmatch(rb"0[0-9]{2,}", value)), None)
+    return f"--keep {name}: the folder {name}={code} gives the integer {int(code)}; CSV keeps its zeros" if code else ""
 
 
 def agreed(all_notes: list[dict[Any, Any]]) -> dict[Any, Any]:
@@ -196,7 +205,8 @@ def merge_column(inputs: list[Input], i: int) -> tuple[Any, Notes]:
     if not typed and len(having) < len(inputs):
         # pyarrow and pandas read the dates of their folders as texts.
         values = [file.folders[i] for file in inputs if file.folders[i]]
-        return folder_type(values, not any(file.is_of_arrow for file in inputs)), {}
+        kind = folder_type(values, not any(file.is_of_arrow for file in inputs))
+        return kind, {"warning": lost_zeros(inputs[0].schema.names[i], values)} if kind == pa.int64() else {}
     files = [file for file in typed if not file.notes[i]["only_nulls"]] or typed or having
     kinds = [file.types[i] for file in files]
     kind = common_type(inputs[0].schema.names[i], kinds)
@@ -233,6 +243,7 @@ class Output(NamedTuple):
     categories: list[list[str] | None]  # of each copied column
     annotations: list[str]  # of each of their leaves
     has_int96: bool
+    warning: str = ""
 
 
 def plan_output(schema: Any, described_types: str) -> Output:
@@ -257,4 +268,5 @@ def plan_output(schema: Any, described_types: str) -> Output:
         annotations += notes[i].get("annotations") or [""] * len(leaf_types(kind))
     about = {**agreed([file.metadata for file in inputs]), **writer_metadata(fields, notes)}
     categories = [one.get("categories") for one in notes[:n_copies]]
-    return Output(pa.schema(fields, about or None), categories, annotations, has_int96)
+    warning = next((one["warning"] for one in notes if one.get("warning")), "")
+    return Output(pa.schema(fields, about or None), categories, annotations, has_int96, warning)

@@ -107,9 +107,9 @@ with pq.ParquetWriter("spark/hour=7/date=2024-03-01/code=07/0.parquet", spark.sc
     file.write_table(spark)
     file.add_key_value_metadata({SPARK: json.dumps({"type": "struct", "fields": fields}), "org.apache.spark.legacyINT96": ""})
 got = kept(["wait", "hour", "date", "code"], "predict", "run", "spark")
-assert got.to_pylist()[0] == {"wait": 5, "hour": 7, "date": days[0], "code": "07", "click": got["click"][0].as_py()}
+assert got.to_pylist()[0] == {"wait": 5, "hour": 7, "date": days[0], "code": 7, "click": got["click"][0].as_py()}
 assert [(f["name"], f["type"]) for f in json.loads(got.schema.metadata[SPARK])["fields"]] == [
-    ("wait", "interval day to second"), ("hour", "long"), ("date", "date"), ("code", "string"), ("click", "float")]
+    ("wait", "interval day to second"), ("hour", "long"), ("date", "date"), ("code", "long"), ("click", "float")]
 assert b"org.apache.spark.legacyINT96" in got.schema.metadata
 kept(["at", "visit"], "predict", "run", "spark")
 file = pq.ParquetFile("out.parquet", coerce_int96_timestamp_unit="us")
@@ -120,6 +120,15 @@ later = spark.cast(spark.schema.set(0, pa.field("at", utc)).set(1, pa.field("vis
 pq.write_table(later, "spark/later.parquet", store_schema=False)
 got = kept(["at", "visit"], "predict", "run", "spark")
 expect(got.flatten(), pa.concat_tables([later, later]).flatten(), ["at", "visit.n", "visit.at"])
+
+# The type of a folder's digits is the same in every output. Only the zeros of a longer code get a warning.
+for folder, number, warns in ("09", 9, False), ("10", 10, False), ("00501", 501, True):
+    os.makedirs(f"padded/n={folder}")
+    pq.write_table(pa.table(few), f"padded/n={folder}/0.parquet")
+    said = subprocess.run([os.environ["MTPS"], "predict", "run", f"padded/n={folder}", "--keep", "n", "-o", "out.parquet"],
+                          check=True, capture_output=True, text=True).stderr
+    assert pq.read_table("out.parquet")["n"].equals(pa.chunked_array([[number] * 2], pa.int64())), folder
+    assert (f"n={folder} gives the integer {number};" in said) == warns, said
 
 # pandas and polars have their types in metadata, and the order of categories in the dictionary.
 sizes = pa.DictionaryArray.from_arrays(pa.array([2, 0], pa.int8()), ["S", "M", "L"], ordered=True)
