@@ -1,6 +1,5 @@
 #include "cli/job/vectors/vector_start.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 
 #include "build_id.h"
@@ -43,15 +42,6 @@ static void close_preview(struct preview *p)
 
 /* ---- the folder ---- */
 
-static bool is_excluded(const struct settings *s, const char *table)
-{
-    char name[PATH_MAX];
-    snprintf(name, sizeof name, "table/%s", table);
-    for (size_t i = 0; i < s->hot_start.exclude.n; i++)
-        if (!fnmatch(s->hot_start.exclude.v[i], name, 0)) return true;
-    return false;
-}
-
 /* The model's table that a file of another name was probably meant for, or NULL. */
 static const char *meant_table(const struct table_folder *f, const struct schema *schema, const char *name)
 {
@@ -79,7 +69,7 @@ static enum status refuse_text_files(const struct table_folder *f, const struct 
     enum status st = ST_OK;
     for (size_t t = 0; t < schema->n_tables; t++) {
         const char *table = schema->table_names[t];
-        if (table_folder_find(f, table) || is_excluded(s, table)) continue;
+        if (table_folder_find(f, table) || vector_files_is_excluded(&s->hot_start, table)) continue;
         for (size_t i = 0; st == ST_OK && i < sizeof endings / sizeof *endings; i++) {
             struct buffer path = {0};
             table_folder_put_stem(s->hot_start.from, table, &path);
@@ -104,20 +94,34 @@ static enum status check_names(const struct table_folder *f, const struct schema
     TRY(refuse_text_files(f, schema, err));
     for (const struct table_file *file = f->files; file < f->files + f->n; file++) {
         const bool fits = id_rule_table(schema, file->table) != SIZE_MAX;
-        const char *meant = fits || is_excluded(s, file->table) ? NULL : meant_table(f, schema, file->table);
+        const bool is_excluded = vector_files_is_excluded(&s->hot_start, file->table);
+        const char *meant = fits || is_excluded ? NULL : meant_table(f, schema, file->table);
         if (meant) return refuse_name(file, meant, schema, err);
         fits_any |= fits;
     }
     return fits_any ? ST_OK : refuse_name(f->files, NULL, schema, err);
 }
 
-/* Reads the listed files into a checkpoint, which replaces all that `folder` has. `schema` may be NULL. */
-static enum status write_checkpoint(struct table_folder *f, const struct schema *schema, const char *folder,
-                                    char **path, struct error *err)
+/* Drops the rows of excluded tables. Their files may be private, and do not close the run directory (private_logs.h).
+ * The tables stay, so that hot_start.exclude matches them. */
+static void empty_excluded(struct table_folder *f, const struct hot_start_cfg *h)
+{
+    for (struct keyed_rows *rows = f->rows; rows < f->rows + f->n_rows; rows++) {
+        if (!vector_files_is_unused(h, rows->name)) continue;
+        const struct keyed_rows empty = {.name = rows->name, .dim = rows->dim};
+        keyed_rows_close(rows);
+        *rows = empty;
+    }
+}
+
+/* Reads the listed files into a checkpoint, which replaces all that `folder` has. `schema` and `h` may be NULL. */
+static enum status write_checkpoint(struct table_folder *f, const struct schema *schema, const struct hot_start_cfg *h,
+                                    const char *folder, char **path, struct error *err)
 {
     char digest[TABLE_FOLDER_DIGEST];
     table_folder_digest(f, digest);
     TRY(table_folder_read(f, schema, err));
+    if (h) empty_excluded(f, h);
     TRY(file_remove_tree(folder, err));
     const struct ckpt_import spec = {
         .tables = f->rows, .n_tables = f->n_rows, .run_dir = folder, .build = MTPS_BUILD_ID, .data_digest = digest};
@@ -134,7 +138,7 @@ static enum status import(const struct settings *s, const struct schema *schema,
         hot_start_fetched_folder(s->run_dir, folder);
     else
         TRY(fetch_scratch_path("vectors", folder, err));
-    TRY(write_checkpoint(f, schema, folder, &h->path, err));
+    TRY(write_checkpoint(f, schema, &s->hot_start, folder, &h->path, err));
     log_line(s->split_by ? LOG_DETAIL : LOG_INFO, "hot", "read the vectors of %zu table%s from %s", f->n_rows,
              f->n_rows == 1 ? "" : "s", s->hot_start.from);
     return ckpt_open(h->path, false, &h->ckpt, err);
@@ -187,7 +191,7 @@ const char *vector_start_as_run(const char *from, char folder[PATH_MAX])
     if (fetch_scratch_path(name, folder, &ignored) != ST_OK) return from;
     if (file_exists(folder)) return folder;
     enum status st = table_folder_list(from, &f, &ignored);
-    if (st == ST_OK) st = write_checkpoint(&f, NULL, folder, &path, &ignored);
+    if (st == ST_OK) st = write_checkpoint(&f, NULL, NULL, folder, &path, &ignored);
     mem_free(path);
     table_folder_close(&f);
     return st == ST_OK ? folder : from;
@@ -222,7 +226,7 @@ static size_t wanted_dim(const struct settings *s, const struct schema *schema, 
     const size_t members = s->model.members > 1 ? s->model.members : 1;
     const size_t dim = schema->tables[table]->dim;
     if (!hot_is_imported(source) && !ckpt_table_is_imported(source, name)) return 0;
-    if (is_excluded(s, name) || !has_free_dim(s, schema, table)) return 0;
+    if (vector_files_is_excluded(&s->hot_start, name) || !has_free_dim(s, schema, table)) return 0;
     for (size_t i = 0; i < ckpt_n_tables(source); i++) {
         const struct ckpt_table *t = ckpt_table(source, i);
         if (strcmp(t->name, name) != 0 || t->dim == dim || t->dim == dim * members) continue;

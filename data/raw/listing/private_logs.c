@@ -43,26 +43,27 @@ const struct readers *private_logs_of_rows(const struct settings *s, const struc
     return room;
 }
 
-static enum status note_vectors(UNUSED void *arg, struct table_file file, bool is_readable, UNUSED struct error *err)
+static enum status note_vectors(void *hot_start, struct table_file file, bool is_readable, UNUSED struct error *err)
 {
+    if (file.table && vector_files_is_unused(hot_start, file.table)) return ST_OK;
     if (is_readable) private_logs_note_source(&(struct source_cfg){.files = {.v = &file.path, .n = 1}});
     return ST_OK;
 }
 
 /* Notes the run or the vectors that a hot start reads. The start itself reports what cannot be listed. */
-static void note_start(const char *from)
+static void note_start(struct hot_start_cfg h)
 {
     struct arena arena = {0};
     struct error ignored;
-    privacy_note_model(from);
-    UNUSED const enum status st = vector_files_visit(from, &arena, note_vectors, NULL, &ignored);
+    privacy_note_model(h.from);
+    UNUSED const enum status st = vector_files_visit(h.from, &arena, note_vectors, &h, &ignored);
     arena_close(&arena);
 }
 
 void private_logs_note(const struct settings *s)
 {
     const struct source_cfg *source;
-    if (s->hot_start.from) note_start(s->hot_start.from);
+    if (s->hot_start.from) note_start(s->hot_start);
     for (size_t i = 0; (source = settings_source(s, i)); i++) private_logs_note_source(source);
 }
 

@@ -1,11 +1,14 @@
 #include "data/raw/listing/vector_files.h"
 
+#include <fnmatch.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/config/settings.h"
 #include "common/store/run_dir.h"
 
 /* ---- names ---- */
@@ -53,6 +56,20 @@ static const char *table_of(struct arena *a, const char *prefix, const char *nam
 bool vector_files_can_read(const char *name)
 {
     return stem_of(name, readable) > 0;
+}
+
+bool vector_files_is_excluded(const struct hot_start_cfg *h, const char *table)
+{
+    char name[PATH_MAX];
+    snprintf(name, sizeof name, "table/%s", table);
+    for (size_t i = 0; i < h->exclude.n; i++)
+        if (!fnmatch(h->exclude.v[i], name, FNM_NOESCAPE)) return true;
+    return false;
+}
+
+bool vector_files_is_unused(const struct hot_start_cfg *h, const char *table)
+{
+    return !h->rename.n && vector_files_is_excluded(h, table);
 }
 
 /* ---- listing ---- */

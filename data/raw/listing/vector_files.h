@@ -23,6 +23,12 @@ typedef enum status vector_file_visitor(void *arg, struct table_file file, bool 
 enum status vector_files_visit(const char *path, struct arena *arena, vector_file_visitor *visit, void *arg,
                                struct error *err) MUST_USE;
 
+/* Whether hot_start.exclude lists this table. */
+struct hot_start_cfg;
+bool vector_files_is_excluded(const struct hot_start_cfg *h, const char *table);
+/* Whether this table's file is never loaded, because it is excluded, and no rename can give it to another table. */
+bool vector_files_is_unused(const struct hot_start_cfg *h, const char *table);
+
 /* Whether the name ends like a file of vectors that mtps can read. */
 bool vector_files_can_read(const char *name);
 

@@ -49,6 +49,11 @@ expect_exit 0 "a run starts from public vectors" train public --from vectors
 expect_exit 0 "  and they are imported" "$MTPS" ckpt import vectors -o imported
 same "  and a private file beside them closes nothing" "$(modes public imported)" "755 755"
 chmod 600 vectors/user.*
+expect_exit 0 "a run excludes a private table" train excluding --from vectors --set 'hot_start.exclude=[table/user]'
+same "  and stays open" "$(modes excluding)" 755
+expect_exit 0 "one renames it to an excluded name" train renaming --from vectors \
+    --set 'hot_start.exclude=[table/user]' --set 'hot_start.rename={table/item: table/user}'
+same "  and is closed" "$(modes renaming)" 700
 expect_exit 0 "a run starts from private vectors" train private --from vectors --publish published
 expect_exit 0 "  and a night" "$MTPS" retrain job.yaml --set hot_start.from=vectors --test test.csv --publish nightly --runs nights
 expect_exit 0 "  and a comparison" "$MTPS" compare -c job.yaml --set hot_start.from=vectors --vary train.epochs=1,2 --seeds 1 \
