@@ -66,6 +66,12 @@ static void finish_put(struct server *s, const struct wire_dense *d)
     server_mark_tables(s);
 }
 
+void server_notify_loaded(struct server *s, void (*notify)(void *arg), void *arg)
+{
+    s->on_loaded = notify;
+    s->on_loaded_arg = arg;
+}
+
 enum status dense_pieces_put(struct server *s, struct wire_reader *r, struct buffer *reply, struct error *err)
 {
     const struct range piece = dense_pieces_range(s, r);
@@ -83,6 +89,7 @@ enum status dense_pieces_put(struct server *s, struct wire_reader *r, struct buf
     if (!d.n_slots) server_fresh_slots(s, piece);
     if (!d.n_slots && s->mean) mean_restart(s, piece);
     if (piece.end == s->n_dense) finish_put(s, &d);
+    if (piece.end == s->n_dense && s->on_loaded) s->on_loaded(s->on_loaded_arg);
     wire_begin_reply(reply, ST_OK, NULL);
     return ST_OK;
 }

@@ -89,6 +89,8 @@ struct server;
 enum status server_create(const struct server_spec *spec, struct server **out,
                           struct error *err) MUST_USE;
 void server_destroy(struct server *s);
+/* Calls `notify` whenever all dense parameters have been put, which is the last part of loading a model. */
+void server_notify_loaded(struct server *s, void (*notify)(void *arg), void *arg);
 
 /* A step message of worker w; the view stays borrowed until server_answer(w) of
  * the same step has been sent. */

@@ -130,6 +130,8 @@ struct server {
     /* Called while saving and loading; NULL in one process. */
     void (*progress)(void *arg, uint64_t counter);
     void *progress_arg;
+    void (*on_loaded)(void *arg); /* server_notify_loaded(), or NULL */
+    void *on_loaded_arg;
     /* They share a large read-only pull. NULL in one process, where each thread pulls for itself. */
     struct threads *pull_threads;
 };

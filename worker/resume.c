@@ -19,6 +19,7 @@
 #include "common/config/load/yaml.h"
 #include "common/config/print/diff.h"
 #include "common/store/ckpt/ckpt_attach.h"
+#include "common/store/ckpt/ckpt_hold.h"
 #include "common/math/optim_convert.h"
 #include "common/store/earlier_run.h"
 #include "common/store/run_dir.h"
@@ -357,10 +358,14 @@ enum status resume_report_hot(const struct resume_spec *spec, struct error *err)
 
 static enum status load_hot(const struct resume_spec *spec, struct train_state *start, struct error *err)
 {
-    enum status st = hot_start_load(spec->hot, spec->session, spec->client, start, err);
-    if (st == ST_OK) return st;
-    TRY(resume_replace_damaged_source(spec, st, err));
-    return hot_start_load(spec->hot, spec->session, spec->client, start, err);
+    struct hot_start *hot = spec->hot;
+    enum status st = hot_start_load(hot, spec->session, spec->client, start, err);
+    if (st != ST_OK) {
+        TRY(resume_replace_damaged_source(spec, st, err));
+        TRY(hot_start_load(hot, spec->session, spec->client, start, err));
+    }
+    /* The other ranks have read a fallback without a hold. They got the leader's contents if those are still there. */
+    return hot->is_fallback && spec->crew->net ? ckpt_hold_check_in_place(hot->path, err) : ST_OK;
 }
 
 /* ---- any start ---- */
@@ -392,5 +397,7 @@ enum status resume_load(const struct resume_spec *spec, struct train_state *star
         TRY(crew_tell(spec->crew, path, sizeof path, "the initial state", err));
         if (strcmp(path, ckpt_path(*spec->ckpt)) != 0) TRY(replace(spec, path, err));
     }
-    return crew_tell(spec->crew, start, sizeof *start, "the initial state", err);
+    TRY(crew_tell(spec->crew, start, sizeof *start, "the initial state", err));
+    hot_start_release(spec->hot);
+    return ST_OK;
 }

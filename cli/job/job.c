@@ -547,7 +547,12 @@ enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err)
     return st == ST_PEER ? st : job_agree(j, st, "building the model", err);
 }
 
-static enum status serve(struct job *j, bool only_scores, struct error *err)
+static void release_source(void *hot)
+{
+    hot_start_release(hot);
+}
+
+static enum status serve(struct job *j, bool only_scores, struct hot_start *hot, struct error *err)
 {
     char *plan = j->leader ? plan_text(j, only_scores) : NULL;
     enum status st = job_tell(j, &plan, err);
@@ -556,6 +561,7 @@ static enum status serve(struct job *j, bool only_scores, struct error *err)
     TRY(job_agree(j, st, "starting servers", err));
     j->serving = true;
     if (!j->is_server) return ST_OK;
+    if (hot) server_notify_loaded(j->server, release_source, hot);
     return server_run(j->server, j->net, &j->topology, j->threads, signals_take, err);
 }
 
@@ -563,12 +569,17 @@ static enum status serve(struct job *j, bool only_scores, struct error *err)
 enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err)
 {
     TRY(job_make_model(j, ckpt, err));
-    return serve(j, ckpt != NULL, err);
+    return serve(j, ckpt != NULL, NULL, err);
 }
 
 enum status job_serve(struct job *j, struct error *err)
 {
-    return serve(j, false, err);
+    return serve(j, false, NULL, err);
+}
+
+enum status job_serve_training(struct job *j, struct hot_start *hot, struct error *err)
+{
+    return serve(j, false, hot, err);
 }
 
 /* ---- the end ---- */

@@ -70,6 +70,8 @@ enum status job_model(struct job *j, struct ckpt *ckpt, struct error *err) MUST_
 /* Its two halves, for what comes between them. */
 enum status job_make_model(struct job *j, struct ckpt *ckpt, struct error *err) MUST_USE;
 enum status job_serve(struct job *j, struct error *err) MUST_USE;
+/* Does what job_serve() does. A server rank also releases the source of `hot` once it has loaded the model. */
+enum status job_serve_training(struct job *j, struct hot_start *hot, struct error *err) MUST_USE;
 
 /* For a worker that has its model. */
 static inline struct resume_spec job_resume_spec(struct job *j, struct ckpt **ckpt, struct hot_start *hot)

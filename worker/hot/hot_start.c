@@ -99,6 +99,13 @@ enum status hot_start_match_hold(struct hot_start *h, struct error *err)
     return ST_OK;
 }
 
+void hot_start_release(struct hot_start *h)
+{
+    ckpt_close_idle_files(h->ckpt);
+    ckpt_release(h->hold);
+    h->hold = NULL;
+}
+
 void hot_start_close(struct hot_start *h)
 {
     hot_plan_destroy(h->plan);
@@ -189,9 +196,11 @@ enum status hot_start_plan(struct hot_start *h, struct session *s, struct error 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
 {
     struct hot_start damaged = *h;
-    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir};
+    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir, .is_fallback = true};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
     if (st == ST_OK) h->hold = ckpt_hold(h->path);
+    /* Counters and statistics have been inherited from the damaged one, so no erasure may lie between the two. */
+    if (st == ST_OK) st = ckpt_hold_check_in_place(damaged.path, err);
     if (st == ST_OK) st = hot_start_match_hold(h, err);
     if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);

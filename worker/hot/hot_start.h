@@ -22,6 +22,7 @@ struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */
     struct ckpt *ckpt;
     struct ckpt_hold *hold; /* on every rank of a job, or NULL (common/store/ckpt/ckpt_hold.h) */
+    bool is_fallback; /* the checkpoint replaces a damaged one, and only the leader holds it */
     struct hot_plan *plan;
     struct state_notes state; /* a part of the plan */
     /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
@@ -37,6 +38,9 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
 enum status hot_start_open(const char *path, struct hot_start *h, struct error *err) MUST_USE;
 /* Opens the checkpoint again if it was replaced before h->hold was taken. */
 enum status hot_start_match_hold(struct hot_start *h, struct error *err) MUST_USE;
+/* Closes the checkpoint's files once the model is loaded, so that removing them frees their space. What has been read
+ * from them stays valid. */
+void hot_start_release(struct hot_start *h);
 void hot_start_close(struct hot_start *h);
 /* The folder in a run directory to which a source is fetched or imported. */
 void hot_start_fetched_folder(const char *run_dir, char out[PATH_MAX]);

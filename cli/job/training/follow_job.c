@@ -311,7 +311,7 @@ static enum status run_stage(struct following *g, bool *again, json_t **result, 
         return ST_OK;
     }
     TRY(make_model(g, err));
-    enum status st = job_serve(j, err);
+    enum status st = job_serve_training(j, g->f->hot, err);
     if (!j->serving) return st;
     if (st == ST_OK && !j->is_server) st = work(g, again, result, err);
     TRY(job_reset(j, job_outcome(j, st, err), err));

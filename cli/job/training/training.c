@@ -374,7 +374,7 @@ static enum status train(const struct training_options *a, struct job *j, struct
     TRY(job_agree(j, j->leader ? resume_report_hot(&origin, err) : ST_OK, "planning the hot start", err));
     TRY(old_model_teach(j, &origin, start->then.is_finished, err));
     if (!start->resume) TRY(old_model_measure(j, start->hot.path, err));
-    TRY(job_serve(j, err));
+    TRY(job_serve_training(j, &start->hot, err));
     return j->is_server ? ST_OK : work(a, j, p, err);
 }
 

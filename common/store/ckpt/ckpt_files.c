@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "common/store/ckpt/ckpt_hold.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/ckpt/indexed_file.h"
 
@@ -48,6 +49,18 @@ static void close_descriptors(struct shared_file *s)
     indexed_file_suspend(s->indexed);
     s->has_descriptor = false;
     atomic_fetch_sub(&n_open, 1);
+}
+
+void ckpt_close_idle_files(struct ckpt *c)
+{
+    for (; c; c = ckpt_below(c)) {
+        struct ckpt_files *f = ckpt_files(c);
+        for (struct shared_file *s = f->v; s < f->v + f->n; s++) {
+            pthread_mutex_lock(&s->lock);
+            if (!s->users) close_descriptors(s);
+            pthread_mutex_unlock(&s->lock);
+        }
+    }
 }
 
 void ckpt_files_free(struct ckpt_files *f)

@@ -72,14 +72,19 @@ const char *ckpt_hold_sha256(const struct ckpt_hold *hold)
     return hold ? hold->sha256 : NULL;
 }
 
-enum status ckpt_hold_explain(const char *path, enum status st, struct error *err)
+enum status ckpt_hold_check_in_place(const char *path, struct error *err)
 {
     char manifest[CKPT_PATH];
     char alias[HELD_ALIAS_BYTES];
     struct stat now;
-    if (st != ST_NOINPUT && st != ST_IO) return st;
     snprintf(manifest, sizeof manifest, "%.*s/" MANIFEST_NAME, (int)ckpt_path_length(path), path);
-    if (!held_files_differ(manifest, stat(manifest, &now) ? NULL : &now, alias)) return st;
+    if (!held_files_differ(manifest, stat(manifest, &now) ? NULL : &now, alias)) return ST_OK;
     error_set(err, ST_BUSY, "%s: the checkpoint was replaced or removed while it was read, as by mtps forget", path);
     return error_hint(err, ST_BUSY, "run the same command again");
+}
+
+enum status ckpt_hold_explain(const char *path, enum status st, struct error *err)
+{
+    if (st == ST_NOINPUT || st == ST_IO) TRY(ckpt_hold_check_in_place(path, err));
+    return st;
 }

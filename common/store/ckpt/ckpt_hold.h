@@ -18,6 +18,12 @@ void ckpt_release(struct ckpt_hold *hold);
 /* Returns the ckpt_sha256() of the held contents, or NULL for NULL. */
 const char *ckpt_hold_sha256(const struct ckpt_hold *hold);
 
+/* Closes the sparse files that an open checkpoint and its bases keep for further reads. A read opens them again. */
+struct ckpt;
+void ckpt_close_idle_files(struct ckpt *c);
+
+/* ST_BUSY if the process holds the checkpoint at `path`, and that is no longer the one in its folder. */
+enum status ckpt_hold_check_in_place(const char *path, struct error *err) MUST_USE;
 /* Takes the outcome of reading the checkpoint at `path`. A failure that looks like damage becomes ST_BUSY if the held
  * checkpoint is no longer in that folder, so that no reader falls back to an older one. */
 enum status ckpt_hold_explain(const char *path, enum status st, struct error *err) MUST_USE;

@@ -48,6 +48,37 @@ same "  has it too" "$(digest before)" "$(digest many)"
 expect_exit 0 "a hot start after the erasure" "${hot[@]}" --from source --run-dir after
 different "  has another state" "$(digest before)" "$(digest after)"
 
+# The newest checkpoint is damaged once it has been opened. The erasure comes when the leader has chosen the one before.
+erase_fallback() {
+    rm waiting && cp -r kept broken && echo cache4 >closed && touch hold
+    LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync hot_start.json hold -1 0;' \
+        "${hot[@]}" --from broken --run-dir fallen --workers 1 --servers 1 --set data.cache=cache4 2>fallen.log &
+    local reader=$!
+    until_true test -e waiting
+    truncate -s 100 broken/checkpoints/step-000000000030/sparse-* && rm closed
+    until_true grep -q 'the start .* loads' fallen.log
+    rm -r broken/checkpoints/step-000000000030 && "$MTPS" forget broken --id user=u7
+    rm hold
+    wait "$reader"
+}
+expect_exit 77 "several ranks do not mix an older checkpoint with its erasure" erase_fallback
+check "  and say why" grep -q 'step-000000000020: the checkpoint was replaced' fallen.log
+
+# The states of counters are still read from their files.
+open_in() { find /proc/[0-9]*/fd -lname "$(pwd -P)/$1/*" ! -lname '*/counters-*' 2>/dev/null; } # FOLDER
+mkdir log && cp 2.csv log/
+for ranks in 1 2; do
+    layout=()
+    [ $ranks = 1 ] || layout=(--workers 2 --servers 1)
+    "$MTPS" train --from source --data log --follow --run-dir "followed$ranks" --set checkpoint.every='10 steps' \
+        "${layout[@]}" &>"followed$ranks.log" &
+    job=$!
+    until_true compgen -G "followed$ranks/checkpoints/step-*"
+    same "a followed job has closed its source's files${layout[*]:+ on all ranks}" 0 "$(open_in source | wc -l)"
+    check "  while it runs" kill "$job"
+    wait "$job" || true
+done
+
 expect_exit 0 "(undisturbed scores)" "$MTPS" predict kept 2.csv -o before.csv
 expect_exit 0 "scoring during an erasure" with_erasure cache3 "$MTPS" predict source 2.csv -o during.csv "${gated[@]}"
 same_bytes "  has the state from before" before.csv during.csv
