@@ -220,6 +220,12 @@ static enum status choose_rows(struct args *a, struct settings *s, struct error 
     return ST_OK;
 }
 
+static enum status leave_out_copies(const struct settings *s, bool warns, struct error *err)
+{
+    const struct eval_copies_spec spec = {s, &s->data.eval, .warns = warns, .is_test = true};
+    return eval_copies_leave_out(&spec, NULL, err);
+}
+
 static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
 {
     struct mtps_model *model;
@@ -233,8 +239,7 @@ static enum status run_bundle(struct args *a, bool *is_worse, struct error *err)
     uint64_t rows;
     if (!spec.source->files.n)
         st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files after the bundle");
-    if (st == ST_OK)
-        st = eval_copies_leave_out(&(struct eval_copies_spec){settings, spec.source, .warns = true}, NULL, err);
+    if (st == ST_OK) st = leave_out_copies(settings, true, err);
     if (st == ST_OK && a->against) {
         st = compare(a, &spec, is_worse, err);
     } else if (st == ST_OK) {
@@ -278,6 +283,8 @@ int cmd_eval(int argc, char **argv)
         st = scoring_use_first_training(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) st = choose_rows(&a, settings, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
+    if (st == ST_OK && a.n_files)
+        st = job_agree(&job, leave_out_copies(settings, job.leader, &err), "listing the files", &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);
     settings_destroy(settings);

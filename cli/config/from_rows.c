@@ -473,12 +473,14 @@ static enum status settle(struct settling *x, struct error *err)
 static enum status settle_decimal(struct settings *s, bool tells, struct error *err)
 {
     struct error why;
-    bool needs_comma = false;
+    bool needs_comma = false, has_commas = false;
     if (s->data.values.decimal == DECIMAL_POINT) return ST_OK;
     if (!open_keys_has_decimal(s) || !schema_can_read_header(s, &s->data.train)) return ST_OK;
-    if (raw_spelling_needs_comma(&s->data.train, &needs_comma, &why) != ST_OK || !needs_comma) return ST_OK;
+    if (raw_spelling_needs_comma(&s->data.train, &needs_comma, &has_commas, &why) != ST_OK || !needs_comma)
+        return ST_OK;
     if (tells) log_line(LOG_INFO, "config", "the rows have decimal commas, so a new model gets data.decimal: comma");
     TRY(open_keys_note_decimal(s, DECIMAL_COMMA, err));
+    if (has_commas) TRY(open_keys_note_commas(s, err));
     return settings_inherit(s, NULL, INHERIT_RUN, err);
 }
 

@@ -18,6 +18,7 @@
 #include "common/base/os/shared_file.h"
 #include "common/config/config.h"
 #include "data/prepared/items/collect.h"
+#include "data/prepared/identity/eval_copies.h"
 #include "data/prepared/read/times.h"
 #include "serve/publish/version_writer.h"
 #include "worker/counters/counted_files.h"
@@ -182,7 +183,9 @@ static enum status measure_test(struct work *w, struct error *err)
 
 static enum status test(struct work *w, struct error *err)
 {
+    const struct eval_copies_spec copies = {w->settings, &w->test, .warns = leads(w->run), .is_test = true};
     TRY(begin_phase(w, "testing the new model", err));
+    TRY(agree(w, eval_copies_leave_out(&copies, NULL, err), err));
     attach_test(w, false);
     enum status st = measure_test(w, err);
     detach_test(w);

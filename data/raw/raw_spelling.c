@@ -68,7 +68,7 @@ struct raw_spelling {
         struct evidence evidence;
     } known[KNOWN_PROBES];
     size_t n_known;
-    struct evidence training;
+    char training_delimiter;
     bool knows_training;
 };
 
@@ -352,11 +352,12 @@ static enum status probe_first(const struct source_cfg *source, struct evidence 
     return st;
 }
 
-enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err)
+enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, bool *has_commas, struct error *err)
 {
     struct evidence e;
     const enum status st = probe_first(source, &e, err);
     *out = st == ST_OK && proven_sign(&e) == DECIMAL_COMMA && (needs_sign(&e) || e.has_grouped_id || !e.has_semicolons);
+    *has_commas = e.delimiter == ',';
     return st;
 }
 
@@ -405,34 +406,32 @@ static bool looks_foreign(const struct raw_spelling *s, const struct evidence *e
            (!e->has_thousands && !s->configured->matches_spelling);
 }
 
-/* Returns the evidence of the first training file, which is empty if that cannot be read. */
-static struct evidence training_evidence(const struct raw_spelling *s, const struct settings *cfg)
+char raw_spelling_training_delimiter(const struct source_cfg *source)
 {
-    struct raw_spelling *o = s->origin;
+    const struct settings *cfg = source_settings(source);
+    const struct source_cfg *train = &cfg->data.train;
+    struct evidence e = {0};
     struct error ignored;
-    pthread_mutex_lock(&o->lock);
-    if (!o->knows_training && schema_can_read_header(cfg, &cfg->data.train) &&
-        probe_first(&cfg->data.train, &o->training, &ignored) != ST_OK)
-        o->training = (struct evidence){0};
-    o->knows_training = true;
-    const struct evidence e = o->training;
-    pthread_mutex_unlock(&o->lock);
-    return e;
+    if (!schema_can_read_header(cfg, train) || probe_first(train, &e, &ignored) != ST_OK || !e.delimiter) {
+        const bool is_delimited = train->format == SOURCE_CSV || train->format == SOURCE_TSV;
+        return source->named.given && is_delimited && source_delimiter_is_given(train) ? *train->delimiter : '\0';
+    }
+    /* A sign may come from a hot start's source, or from later files of another kind. So a file that does not prove it
+     * counts only if the model has certainly learnt that file's numbers by it. */
+    const bool was_read_so = source->named.given && !cfg->hot_start.from && needs_sign(&e);
+    const enum decimal_sign proven = proven_sign(&e);
+    return proven == cfg->data.values.decimal || (proven == DECIMAL_OPEN && was_read_so) ? e.delimiter : '\0';
 }
 
-/* Whether the file has the delimiter of the files from which the model has its decimal sign. A detected delimiter
- * is not stored, so the first training file shows it, or else the configuration. A hot start may have inherited its
- * sign from files of another kind, so in training that file must also prove the sign. */
 static bool has_training_delimiter(const struct raw_spelling *s, const struct evidence *e)
 {
-    const struct settings *cfg = source_settings(s->want->source);
-    const bool is_named = s->want->source->named.given;
-    const struct evidence training = training_evidence(s, cfg);
-    if (!training.delimiter)
-        return is_named && source_delimiter_is_given(&cfg->data.train) && e->delimiter == *cfg->data.train.delimiter;
-    const enum decimal_sign proven = proven_sign(&training);
-    return training.delimiter == e->delimiter &&
-           (proven == s->configured->decimal || (is_named && proven == DECIMAL_OPEN));
+    struct raw_spelling *o = s->origin;
+    pthread_mutex_lock(&o->lock);
+    if (!o->knows_training) o->training_delimiter = raw_spelling_training_delimiter(s->want->source);
+    o->knows_training = true;
+    const bool has = e->delimiter && e->delimiter == o->training_delimiter;
+    pthread_mutex_unlock(&o->lock);
+    return has;
 }
 
 /* Finds the file's decimal sign. Returns NULL, or else why it is in doubt. */

@@ -34,13 +34,17 @@ struct text raw_spelling_written(const struct raw_spelling *s, size_t column);
 
 /* Finds whether the source needs `data.decimal: comma`, because its first rows prove that decimal sign. For a file
  * whose cells are separated by semicolons, some value must also depend on the setting, such as 1.234 or the id 4,0.
- * It reads only local files, and the source must not be a stream. */
-enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, struct error *err) MUST_USE;
+ * It reads only local files, and the source must not be a stream. *has_commas says whether commas separate the cells. */
+enum status raw_spelling_needs_comma(const struct source_cfg *source, bool *out, bool *has_commas,
+                                     struct error *err) MUST_USE;
 /* Returns the decimal sign that the numbers of one of the source's files prove, or else DECIMAL_OPEN. It may read the
  * whole file. */
 enum decimal_sign raw_spelling_proven_sign(const struct source_cfg *source, const char *path);
 /* Whether the source's first file proves another sign than data.decimal names. False if it is not local or cannot be
  * read. The source must be no stream. */
 bool raw_spelling_has_other_sign(const struct source_cfg *source);
+/* Returns the delimiter of the files from which the model has its decimal sign, or 0 if that is unknown. A file of
+ * `source` that has it needs no proof of the sign. The first training file shows it, or else the configuration. */
+char raw_spelling_training_delimiter(const struct source_cfg *source);
 
 #endif

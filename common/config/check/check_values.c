@@ -19,12 +19,23 @@ static void link_counter(struct counter_cfg *c, const struct values_cfg *values)
     c->sum.values = c->mean.values = c->value.values = values;
 }
 
+/* Whether the source has only inherited a comma that is stated for CSV files with decimal commas. */
+static bool has_comma_of_csv(const struct source_cfg *source, const struct settings *s)
+{
+    if (!source->key || s->data.values.decimal != DECIMAL_COMMA || !source->delimiter) return false;
+    const struct node *format = s->tree ? config_node(s, "data.format") : NULL;
+    char key[128];
+    snprintf(key, sizeof key, "%s.delimiter", source->key);
+    return format && !strcmp(format->text, "csv") && !strcmp(source->delimiter, ",") && !config_given(s, key);
+}
+
 static void link_source(struct source_cfg *source, const struct settings *s)
 {
     source->values = source->where.values = &s->data.values;
     source->cache = s->data.cache;
     source->features = s->features;
     source->n_features = s->n_features;
+    if (source->format == SOURCE_TSV && has_comma_of_csv(source, s)) source->delimiter = "\t";
 }
 
 /* Returns the settings that contain this data source. source->values points to the member data.values of those

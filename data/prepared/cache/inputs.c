@@ -20,6 +20,7 @@
 #include "data/raw/join/events.h"
 #include "data/raw/join/replace_rule.h"
 #include "data/raw/join/stored_stats.h"
+#include "data/raw/raw_spelling.h"
 #include "data/raw/objects/object_tree.h"
 #include "data/raw/parquet/parquet_file.h"
 
@@ -450,6 +451,9 @@ static void hash_spelling(struct source_hash *h, const struct source_cfg *s)
     const uint64_t rule[] = {named->given, named->decimal, named->dates, named->doubts_decimal};
     const bool is_open = !s->values || (s->values->decimal == DECIMAL_OPEN && s->values->dates == DATES_OPEN);
     if (named->given || !is_open || s->encoding != ENCODING_UTF8) source_hash_add(h, rule, sizeof rule);
+    if (!named->doubts_decimal) return;
+    const char trusted = raw_spelling_training_delimiter(s);
+    source_hash_add(h, &trusted, sizeof trusted);
 }
 
 /* Hashes the version of the rule by which a side table's later files replace rows (`replace`), for each such table

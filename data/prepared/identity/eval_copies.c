@@ -59,7 +59,8 @@ enum status eval_copies_leave_out(const struct eval_copies_spec *spec, bool *has
     struct copied_files copies = {0};
     const char **paths;
     size_t n;
-    if (!source->files.n || source->named.given || raw_expand(source, &paths, &n, NULL) != ST_OK) return ST_OK;
+    if (source->named.given && !spec->is_test) return ST_OK;
+    if (!source->files.n || raw_expand(source, &paths, &n, NULL) != ST_OK) return ST_OK;
     enum status st = n > 1 ? find_copies(spec, paths, keep_regular(paths, n), &copies, err) : ST_OK;
     if (st == ST_OK) st = copied_files_leave_out_of(source, &copies, err);
     if (st == ST_OK && spec->warns) copied_files_warn(source->key, &copies);

@@ -11,6 +11,7 @@ struct eval_copies_spec {
     const struct source_cfg *source;
     struct text read; /* the paths that a run has read, each with its 0 byte; they stay, also in another folder */
     bool warns;
+    bool is_test; /* files on the command line are searched too, since they are measured and not just scored */
 };
 
 /* Leaves out, in this process, each file of the source that is a copy of another. It sets *has_any, which may be NULL,

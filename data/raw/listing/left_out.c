@@ -18,7 +18,8 @@ static struct key_set entries;
 uint64_t left_out_entry(const struct source_cfg *source, const char *path)
 {
     const char *key = source->key ? source->key : "";
-    return hash_bytes(path, strlen(path), hash_bytes(key, strlen(key), 0));
+    /* Files that a command is given have their own entries, although their source has the name of a configured one. */
+    return hash_bytes(path, strlen(path), hash_bytes(key, strlen(key), source->named.given));
 }
 
 void left_out_append(struct buffer *list, const struct source_cfg *source, const char *path)
@@ -55,6 +56,5 @@ size_t left_out_count(void)
 
 bool left_out_has(const struct source_cfg *source, const char *path)
 {
-    /* Files that a command is given to score are read, although their source has the name of a configured one. */
-    return current && !source->named.given && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;
+    return current && key_set_find(&entries, left_out_entry(source, path)) != SET_NONE;
 }

@@ -69,6 +69,12 @@ train double "${tested[@]}"
 same "data.valid and data.eval leave out their copies" "0 3000 2 $on_test" "$(outcome) $(metrics)"
 "$MTPS" export -q double -o double.bundle 2>"$err"
 same "  also in eval" "$on_test $on_test $on_valid" "$(evaluates double) $(evaluates double.bundle) $(evaluates double --on valid)"
+"$MTPS" export -q single -o single.bundle 2>"$err"
+cp -r test named
+same "  and among the files that it is given" "$on_test $on_test" "$(evaluates single named) $(evaluates single.bundle named)"
+night=("$MTPS" retrain -q job.yaml --test named --publish served --set guard.tolerance=1)
+run "${night[@]}" && run "${night[@]}" --seed 5
+check "  and in the test of a night" grep -qz 'rows 6000.*pairs 6000' "$out"
 same "  but not in predict" "9001 9001" "$("$MTPS" predict -q double -o - | wc -l) $("$MTPS" predict -q double.bundle -o - | wc -l)"
 run ranks 3 "$MTPS" train -q job.yaml --run-dir double-shared "${tested[@]}"
 same "  on two workers too" "$on_test" "$(metrics)"

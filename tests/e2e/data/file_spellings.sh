@@ -331,6 +331,16 @@ priced ';' . million >sheet.csv
 expect_exit 0 "  also with semicolons" "$MTPS" train -q draft.yaml --run-dir sheet --set data.train.files=sheet.csv
 mv priced.csv gone.csv
 scores "it without the training file" drafted whole.csv later/1.csv
+scores "  as a short file does" found-comma whole.csv later/1.csv
+priced '\t' . million >tabs.tsv
+expect_exit 0 "  which also goes on with tabs" "$MTPS" train -q --from found-comma --data tabs.tsv --run-dir on-tabs --set hot_start.relearn=true
+# A hot start's sign comes from its source, so its own files do not vouch for their delimiter.
+awk -F, 'NR > 1 { printf "{\"id\": %s, \"price\": %s, \"click\": %s}\n", $1, $2, $3 }' whole.csv >whole.jsonl
+for file in whole.csv whole.jsonl; do
+    expect_exit 0 "a model of semicolons goes on with $file" "$MTPS" train -q --from comma-semicolons --data "$file" --run-dir "on-$file" \
+        --set hot_start.relearn=true
+    expect_error 65 'may have decimals or thousands' "  and still doubts a file with commas" "$MTPS" predict "on-$file" other.csv
+done
 expect_error 65 'delimiter suggests' "but an unknown delimiter is not guessed" "$MTPS" predict comma-semicolons other.csv
 
 finish
