@@ -5,6 +5,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/config/auto_epochs.h"
+#include "common/config/check/hot_words.h"
 #include "common/config/config.h"
 #include "common/config/decisions.h"
 #include "common/config/shape.h"
@@ -211,7 +212,7 @@ static void record_plan(const struct hot_plan *p)
                   (struct decision){"hot_start.step", DECIDED_COUNT(ckpt_meta(p->ckpt)->step), .key = "hot_start.from"},
                   "the run starts from %s", p->path);
     decisions_put(s, (struct decision){"hot_start.loaded", DECIDED_COUNT(p->n_loaded), .key = "hot_start.mode"},
-                  "the mode is %s, and the model has %zu tables and tensors", hot_mode_name(s->hot_start.mode),
+                  "the mode is %s, and the model has %zu tables and tensors", hot_words_of(s),
                   p->n_tables + p->n_tensors);
     record_notes(p);
 }

@@ -62,11 +62,8 @@ static double slope_at(const struct task_cfg *t, label_slope_fn slope, const voi
 static double slope_of_rarest_task(const struct fit *f)
 {
     static const double LEAST = 0.14;
-    const struct settings *s = f->schema->settings;
-    double slope = 0.5;
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (loss_is_binary(s->tasks[k].loss) && s->tasks[k].weight > 0)
-            slope = fmin(slope, task_boost_slope(f->base[k]));
+    const size_t rarest = task_boost_rarest_task(f);
+    const double slope = rarest < f->schema->settings->n_tasks ? fmin(0.5, task_boost_slope(f->base[rarest])) : 0.5;
     return fmax(slope, LEAST);
 }
 

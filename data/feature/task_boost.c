@@ -54,6 +54,16 @@ static bool is_learnt_binary(const struct fit *f, size_t task)
     return loss_is_binary(t->loss) && t->weight > 0;
 }
 
+size_t task_boost_rarest_task(const struct fit *f)
+{
+    const size_t n = f->schema->settings->n_tasks;
+    size_t rarest = n;
+    for (size_t k = 0; k < n; k++)
+        if (is_learnt_binary(f, k) && (rarest == n || task_boost_slope(f->base[k]) < task_boost_slope(f->base[rarest])))
+            rarest = k;
+    return rarest;
+}
+
 /* Returns the typical gradient of the binary task whose loss has the largest one. Boosts scale the other tasks'
  * gradients up to this size. A task's configured weight counts only up to 1: a higher weight is meant to favour that
  * task, so the others must not be boosted to match it. */

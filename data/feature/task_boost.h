@@ -16,6 +16,9 @@ double task_boost_beside(double own, double largest);
  * epoch, so it is rounded down, and at most 10. */
 double task_boost_as_weight(double own, double largest);
 
+/* Returns the learnt binary task with the smallest task_boost_slope(), or the number of tasks if there is none. */
+size_t task_boost_rarest_task(const struct fit *f);
+
 /* Sets all boosts from the statistics of the labels, after label_rules_decide(). */
 void task_boost_decide(struct fit *f);
 double task_boost(const struct fit *f, size_t task);

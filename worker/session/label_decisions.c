@@ -1,6 +1,7 @@
 #include "worker/session/label_decisions.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "common/base/log.h"
 #include "common/config/auto_weight.h"
@@ -75,11 +76,14 @@ static void record_boost(const struct settings *s, const struct fit *fit, size_t
     const double boost = task_boost(fit, k);
     const char *when = s->train.epochs > 1 && !task_boost_lasts(s) ? " at first" : "";
     const bool is_rare = loss_is_binary(t->loss);
-    const char *why = is_rare ? "is rare"
-                              : "has its loss scaled down so as not to drown out the rarest binary task; "
-                                "that task's loss is now raised";
     const struct decision d = {"tasks.*.boost", DECIDED_NUMBER(boost), .of = t->name, .key = "tasks.*.weight"};
     if (boost == 1) return;
+    const size_t rarest = task_boost_rarest_task(fit);
+    char why[512] = "is rare";
+    if (!is_rare)
+        snprintf(why, sizeof why,
+                 "has its loss scaled down so as not to drown out the rare task %s, whose loss is now raised",
+                 rarest < s->n_tasks ? s->tasks[rarest].name : "beside it");
     decisions_put(s, d, "the task %s, so %s loss counts this many times%s", why, is_rare ? "its" : "this task's", when);
     log_line(LOG_INFO, "data", "task %s %s, so `weight: auto` multiplies %s by %.2g%s%s", t->name, why,
              is_rare ? "its loss" : "this one too,", boost, when,

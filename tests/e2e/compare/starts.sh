@@ -54,6 +54,8 @@ holds six "the old labels win" '.cells[.best.cell].label | endswith("old+new")'
 best=$(jq -r .best.folder six/compare.json)
 check "  the verdict names the winner's folder" grep -qx " *$best" table
 same "  embeddings+experts loads those" expert,table "$(loaded "$(folder six embeddings+experts)")"
+check "  and records them in these words" jq -e '.decisions["hot_start.loaded"].reason | startswith("the mode is embeddings+experts,")' \
+    "$(folder six embeddings+experts)/decisions.json"
 same "  none loads nothing" 0 "$(jq .loaded "$(folder six none)/hot_start.json")"
 for load in ${usual//,/ }; do is_trained_by six "$load" --from base "${like[@]}" --load "$load" --seed 43; done
 check "  which tells of the old labels" grep -q 'old rows in old.csv have the label of like' "$err"

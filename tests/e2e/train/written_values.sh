@@ -87,6 +87,8 @@ train: {batch_size: 64, lanes: 2}
 cluster: {threads: 1}
 YAML
 both_digests() { echo "$(digest "$1") $(digest "$1/holdout")"; }
+file=rare.yaml train 'tasks.y={label: amount, loss: mse}'
+check "  names the rare task with which an amount rises" grep -q 'task y has its loss scaled down.* the rare task rare,' "$err"
 file=rare.yaml train
 boosted=$(digest run)
 file=rare.yaml train tasks.rare.weight=1
