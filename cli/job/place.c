@@ -1,7 +1,6 @@
 #include "cli/job/place.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "build_id.h"
@@ -11,7 +10,7 @@
 #include "cli/job/job_mirror.h"
 #include "cli/job/start_check.h"
 #include "cli/report/run_page.h"
-#include "common/base/mem.h"
+#include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "common/base/os/privacy.h"
 #include "common/base/os/terminal.h"
@@ -46,21 +45,28 @@ void place_open_log(const struct job *j)
     if (!log_file(path)) log_line(LOG_WARN, "job", "%s cannot be opened, so this rank writes no log file", path);
 }
 
-/* Whether the folder was only prepared for a run, by the user or by the Python package. */
-static bool is_unused(const char *run_dir)
+/* Closes the folder of a new run to whoever cannot read its inputs. If other files live there, or it belongs to a
+ * colleague, the run's subfolders with rows and ids are closed instead. A run that is resumed keeps its permissions. */
+static void close_to_strangers(const char *run_dir)
 {
-    const char **names;
-    size_t n;
-    if (file_list(run_dir, &names, &n, NULL) != ST_OK) return false;
-    const bool is = !n || (n == 1 && !strcmp(names[0], RUN_PYTHON_CALL));
-    mem_free(names);
-    return is;
+    static const char *const subfolders[] = {RUN_CHECKPOINTS, RUN_PRETRAIN, RUN_HOLDOUT,  RUN_JOURNAL,  RUN_PASSES,
+                                             RUN_JOINS,       RUN_EARLY,    RUN_REQUESTS, RUN_PUBLISHED};
+    char path[PATH_MAX];
+    bool has_state;
+    if (!privacy_is_too_open(run_dir)) return;
+    if (earlier_run_has_state(run_dir, &has_state, &(struct error){0}) != ST_OK || has_state) return;
+    if (earlier_run_is_alone(run_dir)) privacy_limit_folder(run_dir);
+    if (!privacy_is_too_open(run_dir)) return;
+    for (size_t i = 0; i < sizeof subfolders / sizeof *subfolders; i++) {
+        privacy_guard_folder(run_dir_path(path, run_dir, subfolders[i]));
+        privacy_limit_folder(path);
+    }
 }
 
 enum status place_create(const char *run_dir, struct error *err)
 {
     TRY(file_mkdirs(run_dir, err));
-    if (is_unused(run_dir)) privacy_limit_folder(run_dir);
+    close_to_strangers(run_dir);
     return ST_OK;
 }
 
@@ -80,6 +86,7 @@ enum status place_open(const struct training_options *a, struct job *j, struct p
     const struct settings *s = j->settings;
     char logs[PATH_MAX];
     run_dir_path(logs, s->run_dir, RUN_LOGS);
+    if (!a->dry_run) close_to_strangers(s->run_dir); /* --fresh may have moved a run out since place_create() */
     TRY(file_mkdirs(logs, err));
     place_open_log(j);
     if (lock_is_weak(p->lock))
@@ -96,6 +103,7 @@ enum status place_open(const struct training_options *a, struct job *j, struct p
     }
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->is_earlier)
         TRY(publisher_open(s->follow.publish, s->run_dir, s->checkpoint.mirror, MTPS_BUILD_ID, &p->publisher, err));
+    if (p->publisher && !address_is(s->follow.publish)) TRY(privacy_keep_folder(s->follow.publish, err));
     if (p->publisher) publisher_await_mirror(p->publisher, p->mirror);
     p->job = j;
     make_uuid(p->uuid);

@@ -27,7 +27,7 @@ struct place {
     struct settings *stage_settings; /* a followed job's current settings, or NULL; the caller destroys them */
 };
 
-/* Creates a run directory. One that is new or empty is closed to whoever cannot read the process's inputs. */
+/* Creates a run directory. A run that begins in it is closed to whoever cannot read the process's inputs. */
 enum status place_create(const char *run_dir, struct error *err) MUST_USE;
 
 /* The leader calls these in this order. place_lock() locks the run directory, and leaves the run as it is.

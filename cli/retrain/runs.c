@@ -20,6 +20,7 @@
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/same_place.h"
 #include "common/config/config.h"
 #include "common/config/device.h"
@@ -147,7 +148,7 @@ enum status runs_open(struct run_series *r, struct retrain_config *c, struct err
     TRY(take_lock(r, err));
     TRY(check_link(r, RUNS_CURRENT, err));
     TRY(check_link(r, "served", err));
-    if (!address_is(o->publish)) TRY(file_mkdirs(o->publish, err));
+    if (!address_is(o->publish)) TRY(privacy_keep_folder(o->publish, err));
     TRY(runs_settle_announcement(r, err));
     runs_follow_link(r, "served", r->served);
     TRY(hash_settings(c->written, hash, err));
@@ -254,6 +255,8 @@ enum status runs_begin_another(struct run_series *r, struct error *err)
     do runs_path_of(r->current, r, ++r->number);
     while (!vacate(r->current));
     TRY(file_mkdirs(r->current, err));
+    if (r->options->hot && *r->source) privacy_note_model(r->source);
+    privacy_limit_folder(r->current);
     if (r->options->hot) runs_warn_of_source(r);
     TRY(run_note_write(r->current, "train_bytes", r->train_bytes, err));
     TRY(run_note_write(r->current, "test_name", r->test_name, err));

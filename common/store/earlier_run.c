@@ -2,17 +2,20 @@
  * rename then moves that whole folder to its new place. */
 #include "common/store/earlier_run.h"
 
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/base/log.h"
 #include "common/base/log_cause.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/text/shell_quote.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
@@ -32,6 +35,8 @@ static const char *const RUN_PARTS[] = {
     RUN_JOURNAL, RUN_PASSES, RUN_JOINS, RUN_EARLY, RUN_REQUESTS,
     RUN_IMPORTANCE, RUN_WEIGHTS, RUN_PYTHON_CALL, RUN_PYTHON_DRAFT, NULL};
 // clang-format on
+/* What else mtps writes in a run directory. It stays there. */
+static const char *const STAYING_PARTS[] = {RUN_CONFIG, RUN_LOGS, (RUN_LOCK "*"), RUN_FRESH, RUN_EARLIER, NULL};
 /* The patterns of what mtps writes in the folder `logs`, which may also hold the user's data. */
 static const char *const LOG_PARTS[] = {"rank-*.log*", NULL};
 
@@ -80,6 +85,19 @@ static enum status copy_part(const char *from, const char *to, const char *name,
     enum status st = file_write_atomic(new, text, n, err);
     mem_free(text);
     return st;
+}
+
+/* Gives the folder of the earlier run the readers of the run directory, whose protection it is about to leave. */
+static void keep_readers(const char *run_dir, const char *leaving)
+{
+    struct stat s;
+    const int fd = open(leaving, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return;
+    if (stat(run_dir, &s) == 0) {
+        s.st_mode &= ~(mode_t)S_IWOTH;
+        UNUSED const enum privacy_heritage got = privacy_inherit(fd, run_dir, &s); /* some file systems have no modes */
+    }
+    close(fd);
 }
 
 static enum status gather(const char *run_dir, const char *leaving, struct error *err)
@@ -141,6 +159,7 @@ enum status earlier_run_finish_move(const char *run_dir, struct error *err)
     TRY(presence_find_dir(leaving, &has_begun, err));
     if (!has_begun) return ST_OK;
     TRY(join(run_dir, "earlier", inside, err));
+    keep_readers(run_dir, leaving);
     TRY(gather(run_dir, leaving, err));
     if (!put_beside(run_dir, leaving)) TRY(rename_numbered(run_dir, leaving, inside, "earlier", err));
     return file_fsync(run_dir, err);
@@ -164,6 +183,23 @@ enum status earlier_run_has_state(const char *run_dir, bool *found, struct error
     TRY(find_checkpoint(run_dir, RUN_CHECKPOINTS, found, err));
     TRY(find_checkpoint(run_dir, RUN_HOLDOUT "/" RUN_CHECKPOINTS, found, err));
     return find_checkpoint(run_dir, RUN_PRETRAIN "/" RUN_CHECKPOINTS, found, err);
+}
+
+static bool has_only(const char *folder, const char *const *patterns, const char *const *more)
+{
+    const char **names;
+    size_t n;
+    if (presence_list(folder, &names, &n, &(struct error){0}) != ST_OK) return false;
+    while (n && (matches(patterns, names[n - 1]) || matches(more, names[n - 1]))) n--;
+    mem_free(names);
+    return !n;
+}
+
+bool earlier_run_is_alone(const char *run_dir)
+{
+    char logs[PATH_MAX];
+    return has_only(run_dir, RUN_PARTS, STAYING_PARTS) &&
+           has_only(run_dir_path(logs, run_dir, RUN_LOGS), LOG_PARTS, LOG_PARTS);
 }
 
 enum status earlier_run_move(const char *run_dir, struct error *err)

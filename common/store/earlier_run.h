@@ -19,6 +19,8 @@ enum status earlier_run_finish_move(const char *run_dir, struct error *err) MUST
 
 /* Finds whether a run directory has a checkpoint or a journal. */
 enum status earlier_run_has_state(const char *run_dir, bool *found, struct error *err) MUST_USE;
+/* Whether a run directory holds nothing but what a training writes, so no published versions or files of the user. */
+bool earlier_run_is_alone(const char *run_dir);
 
 /* Gives the folder to which --fresh last moved a run out of this directory. False if there is none. */
 bool earlier_run_last(const char *run_dir, char out[PATH_MAX]);

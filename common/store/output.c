@@ -17,6 +17,7 @@
 struct output {
     FILE *file;
     struct atomic_file atomic; /* its fd is -1 when the output is written straight to */
+    bool keeps_old_file;       /* a new file would lose readers, so the contents are copied into the old one */
     char name[]; /* as the user wrote it */
 };
 
@@ -116,7 +117,9 @@ static enum status open_temp(struct output *o, const char *target, const struct 
         return refuse(o->name, strerror(errno), err);
     if (!old) privacy_limit(o->atomic.fd);
     int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
-    if (fd >= 0 && (!old || privacy_inherit(fd, target, old)) && (o->file = fdopen(fd, "wb"))) return ST_OK;
+    const enum privacy_heritage inherited = fd >= 0 && old ? privacy_inherit(fd, target, old) : INHERITED_ALL;
+    o->keeps_old_file = inherited == INHERITED_PART;
+    if (fd >= 0 && inherited != INHERITED_NOTHING && (o->file = fdopen(fd, "wb"))) return ST_OK;
     enum status st = refuse(o->name, strerror(errno), err);
     if (fd >= 0) close(fd);
     atomic_file_discard(&o->atomic);
@@ -178,12 +181,39 @@ enum status output_status(struct output *o, struct error *err)
     return ferror(o->file) ? write_failed(o, err) : ST_OK;
 }
 
+/* Overwrites the old file with the complete new one. It reserves the space first, so that a full disk harms nothing. */
+static enum status overwrite(const struct output *o, int old, struct error *err)
+{
+    struct stat s;
+    if (fstat(o->atomic.fd, &s) != 0) return write_failed(o, err);
+    if (fallocate(old, FALLOC_FL_KEEP_SIZE, 0, s.st_size) != 0 && (errno == ENOSPC || errno == EDQUOT))
+        return write_failed(o, err);
+    char block[1 << 16];
+    for (off_t at = 0; at < s.st_size;) {
+        const ssize_t n = pread(o->atomic.fd, block, sizeof block, at);
+        if (n <= 0) return write_failed(o, err);
+        TRY(file_write_all(old, o->name, block, (size_t)n, err));
+        at += n;
+    }
+    return ftruncate(old, s.st_size) != 0 || fsync(old) != 0 ? write_failed(o, err) : ST_OK;
+}
+
+static enum status close_temp(struct output *o, enum status st, struct error *err)
+{
+    const int old = st == ST_OK && o->keeps_old_file ? open(o->atomic.path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    if (old < 0) return atomic_file_close(&o->atomic, st, ATOMIC_SYNC_CONTENTS, err);
+    st = overwrite(o, old, err);
+    close(old);
+    atomic_file_discard(&o->atomic);
+    return st;
+}
+
 enum status output_close(struct output *o, enum status st, struct error *err)
 {
     if (st == ST_OK && (fflush(o->file) || ferror(o->file))) st = write_failed(o, err);
     if (o->file == stdout) terminal_carry_data(false);
     if (o->file != stdout && fclose(o->file) && st == ST_OK) st = write_failed(o, err);
-    if (o->atomic.fd >= 0) st = atomic_file_close(&o->atomic, st, ATOMIC_SYNC_CONTENTS, err);
+    if (o->atomic.fd >= 0) st = close_temp(o, st, err);
     mem_free(o);
     return st;
 }

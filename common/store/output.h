@@ -3,7 +3,8 @@
  * rename when it is complete, with the permissions of the old one. A link stays a
  * link, its target is replaced. A device, pipe or standard output (by any of its
  * names) is written straight to; a folder, a block device and a link to nothing
- * are refused. */
+ * are refused. In a user namespace that cannot name the old file's readers, the
+ * complete contents are copied into that file instead, if it may be written. */
 #ifndef MTPS_STORE_OUTPUT_H
 #define MTPS_STORE_OUTPUT_H
 

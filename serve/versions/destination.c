@@ -16,6 +16,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/base/os/presence.h"
+#include "common/base/os/privacy.h"
 #include "common/base/os/scratch.h"
 #include "common/base/work.h"
 #include "common/store/lock.h"
@@ -157,6 +158,8 @@ enum status destination_lock(struct destination *d, struct error *err)
     if (d->lock && lock_is_ours(d->lock)) return ST_OK;
     lock_release(d->lock);
     d->lock = NULL;
+    /* A dry run takes this lock too, so an existing folder is left to whoever really publishes. */
+    if (!*d->address && !presence_may_exist(d->folder.dir)) TRY(privacy_keep_folder(d->folder.dir, err));
     TRY(file_mkdirs(version_folder_parts(&d->folder, parts), err));
     enum status st = lock_take(parts, LOCK_WAIT_S, &d->lock, err);
     if (st != ST_BUSY) return st;

@@ -11,20 +11,11 @@ enum { GROUP_CLASS = TAG_USER | TAG_OWNING_GROUP | TAG_GROUP }; /* the entries t
 /* The id under which a user namespace shows every user and group that has no number in it. */
 static const uint32_t UNMAPPED = UINT32_MAX;
 
-static bool count_entries(struct acl *out, ssize_t bytes)
-{
-    out->n = bytes > 0 ? (size_t)bytes / sizeof *out->stored.entries : 0; /* the version is shorter than an entry */
-    return out->n > 0;
-}
-
 bool acl_read(const char *path, struct acl *out)
 {
-    return count_entries(out, getxattr(path, ACCESS_ATTRIBUTE, &out->stored, sizeof out->stored));
-}
-
-bool acl_read_open(int fd, struct acl *out)
-{
-    return count_entries(out, fgetxattr(fd, ACCESS_ATTRIBUTE, &out->stored, sizeof out->stored));
+    const ssize_t bytes = getxattr(path, ACCESS_ATTRIBUTE, &out->stored, sizeof out->stored);
+    out->n = bytes > 0 ? (size_t)bytes / sizeof *out->stored.entries : 0; /* the version is shorter than an entry */
+    return out->n > 0;
 }
 
 bool acl_write(int fd, const struct acl *acl)
@@ -75,35 +66,19 @@ void acl_limit_group(struct acl *acl, mode_t rights)
         if (acl->stored.entries[i].tag == TAG_OWNING_GROUP) acl->stored.entries[i].rights &= (uint16_t)rights;
 }
 
-void acl_keep_writable(struct acl *acl)
+mode_t acl_keep_writable(struct acl *acl)
 {
+    const mode_t mask = rights_of(acl, TAG_MASK);
+    mode_t safe_rights = S_IRWXO;
     size_t n = 0;
     for (size_t i = 0; i < acl->n; i++) {
         struct acl_entry e = acl->stored.entries[i];
         if (!(e.tag & GROUP_CLASS)) e.rights = 0;
-        if (e.id != UNMAPPED || !(e.tag & (TAG_USER | TAG_GROUP))) acl->stored.entries[n++] = e;
+        if (e.id != UNMAPPED || !(e.tag & (TAG_USER | TAG_GROUP)))
+            acl->stored.entries[n++] = e;
+        else
+            safe_rights &= e.rights & mask;
     }
     acl->n = n;
-}
-
-/* Whether an entry gives no more than the old one under this mask. Unmapped ids all look alike, so a named entry must
- * give just the same. */
-static bool stands_for(struct acl_entry e, struct acl_entry old, mode_t mask)
-{
-    if (e.tag != old.tag || e.id != old.id) return false;
-    return !((e.tag == TAG_OWNING_GROUP ? e.rights & ~old.rights : e.rights ^ old.rights) & mask);
-}
-
-bool acl_is_part_of(const struct acl *part, const struct acl *whole, mode_t *safe_rights)
-{
-    const mode_t mask = rights_of(whole, TAG_MASK);
-    const struct acl_entry *e = part->stored.entries, *end = e + part->n;
-    *safe_rights = S_IRWXO;
-    for (const struct acl_entry *old = whole->stored.entries; old < whole->stored.entries + whole->n; old++) {
-        if (e < end && (old->tag & GROUP_CLASS ? stands_for(*e, *old, mask) : e->tag == old->tag))
-            e++;
-        else
-            *safe_rights &= old->rights & mask;
-    }
-    return e == end;
+    return safe_rights;
 }

@@ -25,7 +25,6 @@ struct acl {
 
 /* Reads the ACL of a file or folder. False if it has none. */
 bool acl_read(const char *path, struct acl *out);
-bool acl_read_open(int fd, struct acl *out);
 /* Sets an open file's ACL, and with it its permission bits. False sets errno. */
 bool acl_write(int fd, const struct acl *acl);
 void acl_remove(int fd);
@@ -42,10 +41,8 @@ mode_t acl_denied_rights(const struct acl *acl);
 void acl_limit_group(struct acl *acl, mode_t rights);
 
 /* Drops the entries that cannot be written, because their user or group has no number in the process's user namespace.
- * The result gives nobody any rights, until the file's mode is set. */
-void acl_keep_writable(struct acl *acl);
-/* Whether `whole` has all entries of `part`, apart from the rights that a file's mode sets. If so, *safe_rights gets
- * the rights that all its further entries give. Their users fall back on other entries, which must give no more. */
-bool acl_is_part_of(const struct acl *part, const struct acl *whole, mode_t *safe_rights);
+ * The result gives nobody any rights, until the file's mode is set. Returns the rights that all dropped entries gave.
+ * Their users fall back on other entries, which must give no more. */
+mode_t acl_keep_writable(struct acl *acl);
 
 #endif

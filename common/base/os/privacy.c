@@ -7,16 +7,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/base/log.h"
 #include "common/base/os/acl.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/presence.h"
 #include "common/base/os/scratch.h"
 
+/* The extended attribute in which privacy_keep_folder() records the mode and group that it has given to a folder. */
+#define PERMISSIONS_ATTRIBUTE "user.mtps.permissions"
+enum { PERMISSIONS_SIZE = 32 };
+
 /* How many output folders this module remembers, to restrict their permissions once they are created. A further one
- * replaces the oldest, but a command has only a handful. */
-enum { MOST_GUARDED = 16 };
+ * replaces the oldest, but a command has fewer. */
+enum { MOST_GUARDED = 32 };
 /* How many folders readers.closed_folders can name. A further one restricts all outputs. */
 enum { MOST_CLOSED = 32 };
 
@@ -197,12 +204,17 @@ void privacy_limit(int fd)
     privacy_limit_to(fd, NULL);
 }
 
-void privacy_limit_folder(const char *path)
+static void limit_folder_to(const char *path, const struct readers *only)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return;
-    privacy_limit(fd);
+    privacy_limit_to(fd, only);
     close(fd);
+}
+
+void privacy_limit_folder(const char *path)
+{
+    limit_folder_to(path, NULL);
 }
 
 enum status privacy_write_file(const char *path, const void *data, size_t bytes, enum atomic_sync sync,
@@ -214,33 +226,89 @@ enum status privacy_write_file(const char *path, const void *data, size_t bytes,
     return atomic_file_close(&f, file_write_all(f.fd, path, data, bytes, err), sync, err);
 }
 
-/* Gives a new file as much as possible of an ACL that it cannot be given whole. A user namespace cannot write entries
- * of users and groups outside it, so the file keeps those that it has got from its folder, if the old file had them
- * too. */
-static bool inherit_part(int fd, const struct acl *old, mode_t old_mode)
+/* Whether a file's group may be any of those that have no number in the process's user namespace. */
+static bool may_be_unmapped(gid_t group)
 {
-    struct acl acl;
-    mode_t rights = 0;
-    if (!acl_read_open(fd, &acl) || !acl_is_part_of(&acl, old, &rights)) {
-        acl = *old;
-        acl_keep_writable(&acl);
-        if (!acl_write(fd, &acl) || !acl_is_part_of(&acl, old, &rights)) rights = 0;
-    }
-    return fchmod(fd, old_mode & (S_IRWXU | rights << 3 | rights)) == 0;
+    enum { OVERFLOW_GROUP = 65534 };
+    char line[64];
+    FILE *map = group == OVERFLOW_GROUP ? fopen("/proc/self/gid_map", "re") : NULL;
+    if (!map) return false;
+    const bool maps_all = fgets(line, sizeof line, map) && strstr(line, " 4294967295");
+    fclose(map);
+    return !maps_all;
 }
 
-bool privacy_inherit(int fd, const char *path, const struct stat *old)
+enum privacy_heritage privacy_inherit(int fd, const char *path, const struct stat *old)
 {
     struct acl acl;
     struct stat s;
-    const bool has_group = (fstat(fd, &s) == 0 && s.st_gid == old->st_gid) || fchown(fd, (uid_t)-1, old->st_gid) == 0;
-    const mode_t group_rights = has_group ? S_IRWXO : old->st_mode & S_IRWXO;
-    if (acl_read(path, &acl)) {
+    const bool has_acl = acl_read(path, &acl);
+    const bool group_matters = has_acl || (old->st_mode ^ old->st_mode >> 3) & S_IROTH;
+    bool is_part = group_matters && may_be_unmapped(old->st_gid);
+    const bool has_group =
+        !is_part && ((fstat(fd, &s) == 0 && s.st_gid == old->st_gid) || fchown(fd, (uid_t)-1, old->st_gid) == 0);
+    mode_t group_rights = has_group ? S_IRWXO : old->st_mode & S_IRWXO, other_rights = S_IRWXO;
+    if (has_acl) {
         acl_limit_group(&acl, group_rights);
-        return acl_write(fd, &acl) || inherit_part(fd, &acl, old->st_mode);
+        if (acl_write(fd, &acl)) return is_part ? INHERITED_PART : INHERITED_ALL;
+        const mode_t safe_rights = acl_keep_writable(&acl);
+        group_rights = other_rights = acl_write(fd, &acl) ? safe_rights : 0;
+        is_part = true;
+    } else {
+        acl_remove(fd);
     }
-    acl_remove(fd);
-    return fchmod(fd, old->st_mode & (S_IRWXU | group_rights << 3 | S_IRWXO)) == 0;
+    const mode_t passes_group = S_ISDIR(old->st_mode) && has_group ? S_ISGID : 0;
+    if (fchmod(fd, old->st_mode & (passes_group | S_IRWXU | group_rights << 3 | other_rights)) != 0)
+        return INHERITED_NOTHING;
+    return is_part ? INHERITED_PART : INHERITED_ALL;
+}
+
+/* Describes a folder's permissions, as PERMISSIONS_ATTRIBUTE stores them. */
+static void describe(const char *folder, char out[PERMISSIONS_SIZE])
+{
+    struct stat s = {0};
+    (void)stat(folder, &s);
+    snprintf(out, PERMISSIONS_SIZE, "%o %u", (unsigned)(s.st_mode & ALLPERMS), (unsigned)s.st_gid);
+}
+
+enum status privacy_keep_folder(const char *path, struct error *err)
+{
+    char left[PERMISSIONS_SIZE] = "", now[PERMISSIONS_SIZE];
+    const bool is_new = !presence_may_exist(path);
+    TRY(file_mkdirs(path, err));
+    if (!is_new) {
+        if (getxattr(path, PERMISSIONS_ATTRIBUTE, left, sizeof left - 1) <= 0) return ST_OK;
+        describe(path, now);
+        if (strcmp(left, now) != 0) return ST_OK;
+    }
+    pthread_mutex_lock(&lock);
+    struct readers inputs = readers;
+    pthread_mutex_unlock(&lock);
+    if (!is_new) inputs.closed_folders = 0; /* runs on a closed scratch disk are no reason to lock out a server */
+    limit_folder_to(path, &inputs);
+    describe(path, now);
+    if (!strcmp(left, now)) return ST_OK;
+    (void)setxattr(path, PERMISSIONS_ATTRIBUTE, now, strlen(now), 0);
+    if (!is_new)
+        log_line(LOG_WARN, "publish",
+                 "%s is now closed to whoever cannot read the model's inputs, which are more private than before; "
+                 "if a server under another account needs it, open it with chmod, and it will stay open",
+                 path);
+    return ST_OK;
+}
+
+bool privacy_is_too_open(const char *folder)
+{
+    struct stat s;
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return false;
+    const struct readers allowed = readers_of_output(fd, &readers);
+    const bool is_known = fstat(fd, &s) == 0;
+    close(fd);
+    if (!is_known) return false;
+    const struct readers present = readers_of(folder, &s);
+    if (allowed.who == READERS_ALL || present.who == READERS_OWNER) return false;
+    return allowed.who != READERS_GROUP || present.who != READERS_GROUP || present.group != allowed.group;
 }
 
 void privacy_guard_folder(const char *path)

@@ -1,8 +1,8 @@
 /* Keeps what a process makes as private as the strictest of its inputs.
  *
  * The process notes its inputs, and names the folders that it may create for their rows or ids. Such a
- * folder is closed to whoever cannot read all inputs. A folder that exists keeps its permissions, and files
- * within a folder get those of the umask, so one private input cannot lock out the readers of a folder.
+ * folder is closed to whoever cannot read all inputs. A folder with the user's own files keeps its permissions, and
+ * files within a folder get those of the umask, so one private input cannot lock out the readers of such a folder.
  *
  * A default ACL of the destination decides in place of the inputs, unless one of them is for its owner alone. Nothing
  * is ever opened wider than the umask or that ACL allows. What lies in a folder of scratch_folder() restricts nothing.
@@ -38,6 +38,12 @@ void privacy_note_model(const char *path);
 void privacy_guard_folder(const char *path);
 /* Restricts a folder that file_mkdirs() has just created, if privacy_guard_folder() has named it. */
 void privacy_folder_created(const char *path);
+/* Creates and restricts a folder that later commands add to. These restrict it further if their inputs are more
+ * private, and warn of that. A folder that the user has made, or whose mode or group the user has changed, stays as it
+ * is. So does any existing folder on a file system without extended attributes. */
+enum status privacy_keep_folder(const char *path, struct error *err) MUST_USE;
+/* Whether somebody may enter this folder who cannot read all of the process's inputs. */
+bool privacy_is_too_open(const char *folder);
 
 /* Restricts the permissions of a new file or folder to those who can read all of the process's inputs. If only one
  * group may read the inputs, the file is given to that group. A file system without permissions leaves it as it is. */
@@ -49,9 +55,13 @@ void privacy_limit_folder(const char *path);
 enum status privacy_write_file(const char *path, const void *data, size_t bytes, enum atomic_sync sync,
                                struct error *err) MUST_USE;
 
-/* Gives a new file the permissions, group and ACL of the file at `path`, whose status is `old`. If it cannot have that
- * group, its own group gets no more than other users. If it cannot have all of that ACL, it gets fewer readers.
- * False sets errno. */
-bool privacy_inherit(int fd, const char *path, const struct stat *old) MUST_USE;
+enum privacy_heritage {
+    INHERITED_NOTHING, /* errno says why */
+    INHERITED_PART,    /* a user namespace cannot name all of the old readers, so the new file has fewer */
+    INHERITED_ALL,
+};
+/* Gives a new file or folder the permissions, group and ACL of the one at `path`, whose status is `old`. If it cannot
+ * have that group, its own group gets no more than other users. */
+enum privacy_heritage privacy_inherit(int fd, const char *path, const struct stat *old) MUST_USE;
 
 #endif

@@ -196,12 +196,19 @@ static enum status open_bases(struct ckpt *c, enum hashes hashes, struct error *
     return ST_OK;
 }
 
-/* What is made from a checkpoint is as private as its run, or as itself if it lies in none. */
+/* What is made from a checkpoint is as private as its run and the run's folder of checkpoints, or as itself if it lies
+ * in no run. */
 static void note_run(const char *path)
 {
-    char run[CKPT_PATH];
-    snprintf(run, sizeof run, "%s/../..", path);
-    privacy_note_model(strstr(path, RUN_CHECKPOINTS "/step-") ? run : path);
+    char above[CKPT_PATH];
+    if (!strstr(path, RUN_CHECKPOINTS "/step-")) {
+        privacy_note_model(path);
+        return;
+    }
+    snprintf(above, sizeof above, "%s/..", path);
+    privacy_note_model(above);
+    snprintf(above, sizeof above, "%s/../..", path);
+    privacy_note_model(above);
 }
 
 static enum status open_with_bases(const char *path, enum hashes hashes, struct ckpt **out, struct error *err)

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/config/sources.h"
+#include "common/store/run_dir.h"
 #include "data/raw/listing/vector_files.h"
 #include "data/raw/raw.h"
 
@@ -55,7 +56,9 @@ static void note_start(struct hot_start_cfg h)
 {
     struct arena arena = {0};
     struct error ignored;
+    char checkpoints[PATH_MAX];
     privacy_note_model(h.from);
+    privacy_note_model(run_dir_path(checkpoints, h.from, RUN_CHECKPOINTS));
     UNUSED const enum status st = vector_files_visit(h.from, &arena, note_vectors, &h, &ignored);
     arena_close(&arena);
 }

@@ -70,6 +70,36 @@ chmod 600 parts/user/part-1.csv
 expect_exit 0 "one part of a table is private" train parted --from parts
 same "  and so is the run" "$(modes parted)" 700
 
+begin later
+mv ../vectors/vectors .
+expect_exit 0 "an open run is replaced by one from private vectors" eval 'train again && train again --from vectors --fresh'
+same "  which alone is closed" "$(modes again again.1)" "700 755"
+expect_exit 0 "  and is replaced in turn" train again --fresh
+same "  and stays closed in its new place" "$(modes again.2)" 700
+expect_exit 0 "a private run follows a failed try" eval '! train typo --set "features=[user, itme]" && train typo --from vectors'
+same "  in private" "$(modes typo)" 700
+mkdir mixed && touch mixed/notes.md
+expect_exit 0 "a private run shares a folder with other files" train mixed --from vectors
+same "  and closes only its checkpoints" "$(modes mixed mixed/checkpoints)" "755 700"
+expect_exit 0 "  and is exported without the vectors at hand" eval 'mv vectors away && "$MTPS" export mixed -o exported && mv away vectors'
+same "  in private" "$(modes exported)" 700
+night() { "$MTPS" retrain job.yaml --test test.csv --publish served --runs nights --force "$@"; }
+expect_exit 0 "an open night is followed by a private one" eval 'night && night --set hot_start.from=vectors'
+same "  which closes its run and the versions" "$(modes nights/run-{1,2} served)" "755 700 700"
+check "  and says so" grep -q 'served is now closed' "$err"
+chmod 755 served && day 3 300 >log/3.csv
+expect_exit 0 "the next night starts from the private run" night --hot
+same "  and leaves versions open that the user has opened" "$(modes nights/run-3 served)" "700 755"
+mkdir -m 700 scratch
+expect_exit 0 "nights with open inputs run in a closed folder" "$MTPS" retrain job.yaml --test test.csv --publish outside --runs scratch --force
+expect_exit 0 "  and so does a training" train scratch/run --publish published
+expect_exit 0 "  and a private one is only planned" train scratch/run --publish published --from vectors --fresh --dry-run
+same "  and their versions stay open" "$(modes outside published)" "755 755"
+expect_exit 0 "the private one publishes" train scratch/run --publish published --from vectors --fresh
+same "  closes them, and says so" "$(modes published) $(grep -c 'published is now closed' "$err")" "700 1"
+expect_exit 0 "a private model follows an open export" eval '"$MTPS" export again.1 -o exports && "$MTPS" export typo -o exports'
+same "  and closes its folder" "$(modes exports)" 700
+
 begin project
 chmod 700 . && mkdir ../scratch
 expect_exit 0 "a job starts in a closed folder" train inside
@@ -137,7 +167,7 @@ same "  or else loses its group's bits" "$(rescore)" "600 61001"
 
 acl() { # PATH, access or default, and the rights of the owning group, of the team and of other users
     python3 -c 'import os, struct, sys
-entries = (1, 7, -1), (4, int(sys.argv[3]), -1), (8, int(sys.argv[4]), 61000), (16, 7, -1), (32, int((sys.argv + [0])[5]), -1)
+entries = (1, 7, -1), (4, int(sys.argv[3]), -1), (8, int(sys.argv[4]), '"${team:-61000}"'), (16, 7, -1), (32, int((sys.argv + [0])[5]), -1)
 os.setxattr(sys.argv[1], "system.posix_acl_" + sys.argv[2], struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries))' "$@"
 }
 readers() { # FILE; of a member of the team, and one of Ann's own group
@@ -146,7 +176,7 @@ readers() { # FILE; of a member of the team, and one of Ann's own group
     done | xargs
 }
 contained() { # FILE; Ann scores in a user namespace in which her team has no number
-    echo old >"$1"
+    seq -f old%g 9000 >"$1"
     HOME=$PWD setpriv --reuid 61001 --regid 61001 --groups 61000 unshare --user --map-current-user \
         "$work/mtps" predict published test.csv -o "$1" &>/dev/null && ! grep -q old "$1" && echo "replaced for [$(readers "$1")]"
 }
@@ -156,13 +186,19 @@ replaced_in_container() {
         return
     fi
     mkdir -m 777 mounted && acl mounted default 0 7
-    touch mounted/{usual,withdrawn}.csv {shared,barred}.csv && chown 61001:61001 mounted/*.csv {shared,barred}.csv
-    acl mounted/withdrawn.csv access 0 0
+    touch mounted/{usual,withdrawn,foreign}.csv {shared,barred}.csv && chown 61001:61001 mounted/*.csv {shared,barred}.csv
+    acl mounted/withdrawn.csv access 0 0 && team=61009 acl mounted/foreign.csv access 0 7
     acl shared.csv access 4 4 && acl barred.csv access 4 0 4
     same "a container's file keeps the team of its folder" "$(contained mounted/usual.csv)" "replaced for [61000]"
     same "  but not one that was shut out" "$(contained mounted/withdrawn.csv)" "replaced for []"
-    same "  in another folder it loses the team" "$(contained shared.csv)" "replaced for [61001]"
-    same "  and stays closed to a team that it has denied" "$(contained barred.csv)" "replaced for []"
+    same "  and gains none that it cannot tell from its own" "$(contained mounted/foreign.csv)" "replaced for []"
+    same "  in another folder it keeps its readers too" "$(contained shared.csv)" "replaced for [61000 61001]"
+    same "  and stays closed to a team that it has denied" "$(contained barred.csv)" "replaced for [61001]"
+    chmod u-w shared.csv barred.csv
+    same "  one that may not be written loses the team" "$(contained shared.csv)" "replaced for [61001]"
+    same "  and does not open to a denied one" "$(contained barred.csv)" "replaced for []"
+    install -d -m 2777 -g 61000 grouped && install -m 640 -o 61001 -g 61009 /dev/null grouped/scores.csv
+    same "  nor does a file get the group of its folder" "$(contained grouped/scores.csv)" "replaced for []"
 }
 if acl scores.csv access 0 4 2>/dev/null; then
     rescore >/dev/null
