@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/read_warnings.h"
 #include "data/raw/nested_columns.h"
+#include "data/raw/raw_delays.h"
 #include "data/raw/raw_impl.h"
 #include "data/raw/raw_range.h"
 
@@ -282,6 +283,11 @@ bool raw_reads_side(const struct raw *r, size_t join)
 double raw_events_start(const struct raw *r, size_t join)
 {
     return r->joins[join].events ? events_start(r->joins[join].events) : (double)NAN;
+}
+
+double raw_events_delay(const struct raw *r, size_t join)
+{
+    return r->joins[join].events ? events_delay(r->joins[join].events) : 0;
 }
 
 void raw_progress(const struct raw *r, uint64_t *done, uint64_t *total)

@@ -121,8 +121,8 @@ static bool is_ours(const char *name)
 {
     const char *hex = "0123456789abcdef";
     if (upgrade_is_cache_file(name) || cached_results_is_name(name)) return true;
-    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".contents",   ".rows",  ".known",
-                                           ".lists",       ".h5",      ".statistics", ".states"};
+    static const char *const suffixes[] = {SEGMENT_SUFFIX, SET_SUFFIX, ".contents",   ".rows",   ".known",
+                                           ".lists",       ".h5",      ".statistics", ".states", ".delays"};
     const char *suffix = name + strspn(name, "0123456789abcdef-");
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
         if (!strcmp(suffix, suffixes[i])) return strspn(name, hex) == CACHE_NAME_HEX;

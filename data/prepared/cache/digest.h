@@ -32,6 +32,10 @@ void digest_of_counted(const struct dataset *d, char out[DATASET_DIGEST]);
  * `meaning` in struct inputs. For cache/ only. */
 enum status digest_meaning(const struct dataset_spec *spec, const struct former_paths *former, struct source_hash *h,
                            struct error *err) MUST_USE;
+/* Tells whether the delay of an event log is measured on the source's rows, and if so adds the contents of its files
+ * to the hash. For cache/ only. */
+enum status digest_measured_files(const struct dataset_spec *spec, struct source_hash *h, bool *is_measured,
+                                  struct error *err) MUST_USE;
 /* Adds the paths and all bytes of the source's files and side tables to the hash, and sets *has_parquet if one is a
  * Parquet file. Checkpoints hold the result, so it must not change. */
 enum status digest_whole_files(const struct dataset_spec *spec, const struct former_paths *former,

@@ -305,15 +305,14 @@ static bool measures_delays(const struct dataset_spec *spec)
     return false;
 }
 
-/* Adds the source's own files to the hash that names cached rows, if a delay is measured on them. They stay out of
- * the hash that checkpoints hold. With counters, hash_meaning() has added them already. */
-static enum status add_measured_files(const struct dataset_spec *spec, struct source_hash *anywhere, struct error *err)
+enum status digest_measured_files(const struct dataset_spec *spec, struct source_hash *h, bool *is_measured,
+                                  struct error *err)
 {
-    struct file_hashes h = {.anywhere = *anywhere};
+    struct file_hashes files = {.anywhere = *h};
     bool parquet = false;
-    if (spec->one_pass || counters_read_earlier_rows(&spec->schema->settings->data)) return ST_OK;
-    if (measures_delays(spec)) TRY(add_files(spec, NULL, spec->source, &h, &parquet, err));
-    *anywhere = h.anywhere;
+    *is_measured = measures_delays(spec);
+    if (*is_measured) TRY(add_files(spec, NULL, spec->source, &files, &parquet, err));
+    *h = files.anywhere;
     return ST_OK;
 }
 
@@ -335,7 +334,6 @@ static enum status pack_list(const struct dataset_spec *spec, const struct raw_r
     TRY(st);
     TRY(layout_choose_kept(spec->schema, spec->source, &spec->keep, out, err));
     TRY(hash_meaning(spec, NULL, &meaning, err));
-    TRY(add_measured_files(spec, &meaning.anywhere, err));
     pack(out, &meaning, sizeof meaning);
     return packed_status(out, "the list of input files", err);
 }
@@ -351,9 +349,9 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- hashing the source's files in advance ---- */
 
-/* The state of hashing large files on all workers in parallel. With counters or an event log, the name of every
- * cached segment depends on the hashes of all files. So each worker hashes the files that it will read next anyway,
- * and stores the hashes in the cache. The leader then hashes only the files that it does not find there. */
+/* The state of hashing large files on all workers in parallel. Counters and the delay of an event log are cached
+ * under the hashes of all files. So each worker hashes the files that it will read next anyway, and stores the hashes
+ * in the cache. The leader then hashes only the files that it does not find there. */
 struct early_hashing {
     const struct dataset_spec *spec;
     const char **paths;

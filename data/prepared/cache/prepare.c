@@ -29,6 +29,7 @@
 #include "data/raw/listing/private_logs.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/rows/parser.h"
+#include "data/prepared/rows/parser_delays.h"
 
 enum range_state {
     RANGE_MISSING,
@@ -64,6 +65,7 @@ struct preparation {
     bool *cut;                    /* [n_files] whether the file must be read as one range */
     bool troubled; /* some worker has failed at its ranges of the files, so the leader must take them over */
     struct parsers *parsers;
+    bool has_parsed; /* this worker has read rows in order to parse or count them */
     struct segment_files shared_files;
     struct read_warnings side_warnings; /* from reading the side tables */
     /* The warnings from reading the side tables, and from all workers' computing of counters. They are stored with
@@ -376,6 +378,7 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
     struct error why;
     enum status st = ST_OK;
     if (!choose_own(p, n_workers, MISSING_RANGES)) return ST_OK;
+    p->has_parsed |= p->n_own > 0;
     if (p->n_own) st = open_parsers(p, &why);
     /* The names of segments include the leader's hashes of the side tables. So the leader checks that those files
      * are unchanged, after all workers have read them and before any segment is stored. */
@@ -383,6 +386,41 @@ static enum status parse_round(struct preparation *p, size_t n_workers, struct e
     TRY(team_agree(team, team_self(team) ? ST_OK : inputs_check(in, in->n_files, in->n_all, err), err));
     if (st == ST_OK && p->n_own && team_self(team)) st = inputs_check(in, in->n_files, in->n_all, &why);
     return run_round(p, st, &why, parse, err);
+}
+
+/* ---- event logs ---- */
+
+/* Packs the delays of the event logs, if any are measured. Measuring may read all rows, so the result is cached. */
+static enum status find_delays(struct preparation *p, struct buffer *out, struct error *err)
+{
+    char path[PATH_MAX];
+    struct source_hash name = p->in->rules;
+    bool is_measured;
+    TRY(digest_measured_files(p->spec, &name, &is_measured, err));
+    if (!is_measured) return ST_OK;
+    cache_path(p->data->cache, name, ".delays", path);
+    if (!p->spec->force && cache_file_read(path, out)) return ST_OK;
+    TRY(open_parsers(p, err));
+    TRY(inputs_check(p->in, 0, p->in->n_all, err));
+    parsers_pack_delays(p->parsers, out);
+    cache_file_write(path, out);
+    return packed_status(out, "the delays of event logs", err);
+}
+
+/* Collective. Lets the delays of the event logs enter the names of segments. An added file seldom changes them, and
+ * is then parsed alone. With counters, the names depend on all files anyway. */
+static enum status hash_delays(struct preparation *p, struct error *err)
+{
+    const struct team *team = p->spec->team;
+    struct buffer delays = {0};
+    bool has_events = false;
+    for (size_t j = 0; j < p->data->n_joins; j++) has_events |= p->data->joins[j].events.given;
+    if (!has_events || !p->in->n_ranges || counters_read_earlier_rows(p->data)) return ST_OK;
+    enum status st = team_agree(team, team_self(team) ? ST_OK : find_delays(p, &delays, err), err);
+    if (st == ST_OK) st = team_tell(team, &delays, err);
+    if (st == ST_OK && delays.n) source_hash_add(&p->d->inputs.rules, delays.text, delays.n);
+    buffer_close(&delays);
+    return st;
 }
 
 /* ---- counters ---- */
@@ -454,6 +492,7 @@ static enum status count(struct preparation *p, const struct team *team, struct 
     for (size_t i = 0; i < in->n_files; i++) all.files[i] = in->files[i].path;
     choose_own(p, team_size(team), ALL_RANGES);
     const struct raw_assignment assignment = {team, &all, p->own, p->n_own, count_progress, p, p->spec->threads};
+    p->has_parsed = true;
     TRY(team_agree(team, open_parsers(p, err), err));
     TRY(count_and_collect(p, &assignment, err));
     /* Each worker checks that its files are still those that the leader listed. Counters combine the rows of all
@@ -580,6 +619,7 @@ static enum status run(struct preparation *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->own, n);
     ARENA_ARRAY(&p->arena, p->cut, p->in->n_files);
     TRY(team_agree(team, arena_status(&p->arena, "ranges of the input", err), err));
+    TRY(hash_delays(p, err));
     do {
         memset(p->results, 0, n * sizeof *p->results);
         memset(p->cut, 0, p->in->n_files * sizeof *p->cut);
@@ -607,7 +647,7 @@ enum status dataset_prepare(struct dataset *d, struct error *err)
     enum status st = run(&p, err);
     if (st != ST_OK && !team_self(d->spec.team))
         stored_warnings_log(&(struct stored_warnings){p.parsed_warnings, p.side_warnings});
-    d->was_cached = !p.parsers;
+    d->was_cached = !p.has_parsed;
     read_warnings_close(&p.parsed_warnings);
     read_warnings_close(&p.side_warnings);
     read_warnings_close(&p.shared_warnings);

@@ -53,7 +53,7 @@ struct events {
     struct time_span complete;
     struct time_spans unknown, doubtful;
     bool is_finished;
-    double start, labels_from;
+    double start, labels_from, delay;
     _Atomic uint64_t n_unmatchable, n_uncovered, n_doubted;
     _Atomic uint64_t n_rows, n_too_old; /* of a finished log, while no warnings are collected */
 };
@@ -603,6 +603,12 @@ void events_allow_delay(struct events *e, const struct event_delays *d)
     /* The first span without labels is the time before the log, with any silences among its first events. */
     e->unknown.v[0].last -= d->shortest;
     e->labels_from -= d->shortest;
+    e->delay = d->shortest;
+}
+
+double events_delay(const struct events *e)
+{
+    return e->delay;
 }
 
 double events_start(const struct events *e)

@@ -62,4 +62,9 @@ printf '%s\n' ts,user,item,click "$within_log,u0,i1,0" "$within_log,u1499,i1,1" 
 same "a few rows do not show that the log is slow" 2 "$(labelled_of first.csv,last.csv)"
 same "  but their cached labels do not serve a job with more rows" 1500 "$(labelled_of first.csv,others.csv)"
 same "  nor the other way round" 2 "$(labelled_of first.csv,last.csv)"
+segments() { find . -name '*.segment' | wc -l; }
+before=$(segments)
+printf '%s\n' ts,user,item,click "$within_log,u1498,i2,0" >added.csv
+same "a file that leaves the delay as it is" 1501 "$(labelled_of first.csv,others.csv,added.csv)"
+same "  is parsed alone" $((before + 1)) "$(segments)"
 finish
