@@ -19,8 +19,7 @@ enum status dataset_check_stop(const struct dataset_spec *spec, struct error *er
     return error_hint(err, ST_STOPPED, "run the same command again to continue");
 }
 
-enum status dataset_add_segment(struct dataset *d, struct data_segment s,
-                                struct text report, uint64_t first_line,
+enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct text report, uint64_t first_line,
                                 struct error *err)
 {
     TRY(ARRAY_NEED(d->segments, d->max_segments, d->n_segments + 2, "segments", err));
@@ -29,8 +28,7 @@ enum status dataset_add_segment(struct dataset *d, struct data_segment s,
     s.first_row = end->first_row;
     s.first_skipped = end->first_skipped;
     end[0] = s;
-    end[1] = (struct data_segment){.first_row = s.first_row + s.n_rows,
-                                   .first_skipped = s.first_skipped + s.n_skipped};
+    end[1] = (struct data_segment){.first_row = s.first_row + s.n_rows, .first_skipped = s.first_skipped + s.n_skipped};
     return ST_OK;
 }
 
@@ -43,20 +41,17 @@ static enum status make_arrays(struct dataset *d, struct error *err)
     return ST_OK;
 }
 
-static enum status has_training_files(const struct dataset *d, bool *out,
-                                      struct error *err)
+static enum status has_training_files(const struct dataset *d, bool *out, struct error *err)
 {
     const struct data_cfg *data = &d->spec.schema->settings->data;
     size_t common = d->inputs.n_files;
-    if (d->spec.source != &data->train)
-        TRY(raw_common_files(&data->train, d->spec.source, &common, err));
+    if (d->spec.source != &data->train) TRY(raw_common_files(&data->train, d->spec.source, &common, err));
     *out = common > 0;
     if (!common || common >= d->inputs.n_files) return ST_OK;
     error_set(err, ST_USAGE,
               "%s: %zu of its %zu files are training files, which data.negatives.sampled "
               "calls a sample, and the others count as complete",
-              d->spec.use == USE_EVAL ? "data.eval" : "data.valid", common,
-              d->inputs.n_files);
+              d->spec.use == USE_EVAL ? "data.eval" : "data.valid", common, d->inputs.n_files);
     return error_hint(err, ST_USAGE, "list either only training files or none of them");
 }
 
@@ -64,12 +59,11 @@ static enum status has_training_files(const struct dataset *d, bool *out,
 static enum status find_sampled(struct dataset *d, struct error *err)
 {
     const struct team *team = d->spec.team;
-    if (negatives_file_weight(&d->spec.schema->settings->data.negatives) == 1 ||
-        d->spec.use == USE_TRAIN || d->spec.use == USE_INPUT)
+    if (negatives_file_weight(&d->spec.schema->settings->data.negatives) == 1 || d->spec.use == USE_TRAIN ||
+        d->spec.use == USE_INPUT)
         return ST_OK;
     bool sampled = false;
-    TRY(team_agree(team, team_self(team) ? ST_OK : has_training_files(d, &sampled, err),
-                   err));
+    TRY(team_agree(team, team_self(team) ? ST_OK : has_training_files(d, &sampled, err), err));
     struct buffer message = {0};
     pack_u64(&message, sampled);
     enum status st = team_tell(team, &message, err);
@@ -79,7 +73,7 @@ static enum status find_sampled(struct dataset *d, struct error *err)
     return st;
 }
 
-static enum status fill(struct dataset *d, struct error *err)
+static enum status fill(struct dataset *d, bool *is_new, struct error *err)
 {
     const struct team *team = d->spec.team;
     TRY(inputs_open(&d->spec, &d->inputs, err));
@@ -90,7 +84,7 @@ static enum status fill(struct dataset *d, struct error *err)
         TRY(bad_rows_refuse_ambiguous(&d->report.bad, err));
     TRY(st);
     TRY(bad_rows_check(&d->report.bad, true, err));
-    if (!d->spec.one_pass && !team_self(team)) catalog_add(d);
+    if (!d->spec.one_pass && !team_self(team)) *is_new = catalog_add(d);
     return dataset_select(d, err);
 }
 
@@ -105,22 +99,21 @@ enum status dataset_sample_again(struct dataset *d, struct error *err)
     return dataset_select(d, err);
 }
 
-enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
-                         struct dataset **out, struct error *err)
+enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad, struct dataset **out, struct error *err)
 {
     const char *cache = spec->schema->settings->data.cache;
     bool uses_cache = !spec->one_pass && !team_self(spec->team);
+    bool is_new = false;
     int preparing = -1;
     struct dataset *d = mem_zeroed(1, sizeof *d);
     enum status st = d ? ST_OK : mem_error(err, "data set", sizeof *d);
     if (st == ST_OK && uses_cache) st = catalog_enter(cache, &preparing, err);
     st = team_agree(spec->team, st, err);
-    if (d)
-        *d = (struct dataset){
-            .spec = *spec, .limit = *bad, .report.bad = *bad, .lock = -1};
-    if (d && st == ST_OK) st = fill(d, err);
+    if (d) *d = (struct dataset){.spec = *spec, .limit = *bad, .report.bad = *bad, .lock = -1};
+    if (d && st == ST_OK) st = fill(d, &is_new, err);
     if (d) *bad = d->report.bad;
     if (preparing >= 0) close(preparing);
+    if (st == ST_OK && is_new) catalog_drop_superseded(cache);
     if (st == ST_OK)
         *out = d;
     else

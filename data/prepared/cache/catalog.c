@@ -70,7 +70,17 @@ enum status catalog_enter(const char *folder, int *lock, struct error *err)
     return ST_OK;
 }
 
-void catalog_add(struct dataset *d)
+static uint64_t series_of(const struct inputs *in)
+{
+    char real[PATH_MAX];
+    struct source_hash h = in->form;
+    source_hash_text(&h, realpath(in->files[0].path, real) ? real : in->files[0].path);
+    source_hash_text(&h, in->spec->schema->plan->text);
+    for (size_t i = 0; i < in->layout.n_kept; i++) source_hash_text(&h, in->layout.kept_names[i]);
+    return h.a;
+}
+
+bool catalog_add(struct dataset *d)
 {
     const struct inputs *in = &d->inputs;
     struct source_hash name = {0};
@@ -83,6 +93,7 @@ void catalog_add(struct dataset *d)
         pack(&b, &d->segments[i].name, sizeof d->segments[i].name);
         source_hash_add(&name, &d->segments[i].name, sizeof d->segments[i].name);
     }
+    pack_u64(&b, series_of(in));
     cache_path(d->spec.schema->settings->data.cache, name, SET_SUFFIX, d->path);
     /* If the cache already has a complete file that lists the data set's segments, only that file's modification
      * time is updated, to record this use. It is not rewritten, because another job may hold a lock on it. A file
@@ -90,13 +101,16 @@ void catalog_add(struct dataset *d)
      * find out. */
     struct stat info;
     struct buffer stored = {0};
-    if (!shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored)))
+    const bool is_known =
+        !shared_file_stat(d->path, &info) && ((uint64_t)info.st_size > b.n || cache_file_read(d->path, &stored));
+    if (is_known)
         (void)utimensat(AT_FDCWD, d->path, NULL, 0);
     else
         cache_file_write(d->path, &b);
     buffer_close(&stored);
     buffer_close(&b);
     d->lock = lock_file(d->path, O_RDONLY, FILE_LOCK_SHARED_WAITING);
+    return !is_known;
 }
 
 /* ---- reading ---- */
@@ -193,10 +207,12 @@ static bool visit_set(struct catalog *c, struct catalog_set *set, visit_file *vi
     set->rows = unpack_u64(&u);
     whole = !u.bad;
     if (whole) visit_prefix(c, set->name, visit, arg);
-    for (const struct source_hash *name; (name = unpack(&u, 1, sizeof *name));) {
+    while (whole && u.left >= sizeof(struct source_hash)) {
+        const struct source_hash *name = unpack(&u, 1, sizeof *name);
         snprintf(path, sizeof path, "%016" PRIx64 "%016" PRIx64, name->a, name->b);
         visit_prefix(c, path, visit, arg);
     }
+    set->series = unpack_u64(&u);
     buffer_close(&b);
     return whole;
 }
@@ -355,4 +371,38 @@ enum status catalog_trim(const char *folder, struct catalog_trim *trim, struct e
     catalog_close(&c);
     close(lock);
     return catalog_hint(err, t.status);
+}
+
+/* ---- superseded data sets ---- */
+
+/* Whether `later` counts towards the deletion of `set`, both of one catalog. Lists without a series may be of any
+ * schema, so only a log that has grown supersedes them. */
+static bool supersedes(const struct catalog_set *later, const struct catalog_set *set)
+{
+    if (later->used < set->used || later->raw_bytes < set->raw_bytes) return false;
+    if (!set->series) return later->raw_bytes > set->raw_bytes && !strcmp(later->first_file, set->first_file);
+    return later->series == set->series && (later->raw_bytes > set->raw_bytes || later < set);
+}
+
+static bool is_superseded(const struct catalog *c, const struct catalog_set *set)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < c->n_sets && n < CATALOG_SERIES_SETS; i++) n += supersedes(&c->sets[i], set);
+    return n == CATALOG_SERIES_SETS;
+}
+
+void catalog_drop_superseded(const char *folder)
+{
+    const int lock = lock_folder(folder, FILE_LOCK_EXCLUSIVE);
+    if (lock < 0) return;
+    struct catalog c = {0};
+    struct trimming t = {.catalog = &c, .trim = &(struct catalog_trim){0}};
+    /* Without locks, a data set that is being read would look unused. */
+    const bool is_read =
+        file_lock(lock, FILE_LOCK_EXCLUSIVE) == FILE_LOCK_TAKEN && catalog_read(folder, &c, NULL) == ST_OK;
+    const bool knows_users = is_read && !c.files->unknown_users && !c.files->has_hidden;
+    for (size_t i = 0; knows_users && i < c.n_sets; i++)
+        if (!c.sets[i].in_use && is_superseded(&c, &c.sets[i])) visit_set(&c, &c.sets[i], release, &t);
+    catalog_close(&c);
+    close(lock);
 }

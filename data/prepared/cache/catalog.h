@@ -2,7 +2,10 @@
  *
  * Each data set has a small file that lists its segments. Its modification time is the
  * last use, and a job holds a shared lock on it. While a job prepares, it also holds a
- * shared lock on the folder's lock file, because its new segments are in no list yet. */
+ * shared lock on the folder's lock file, because its new segments are in no list yet.
+ *
+ * Data sets with the same first file, schema and kept columns form a *series*, such as the nights of a job. With
+ * counters or a growing side table they share no segments, so a series keeps only its latest data sets. */
 #ifndef MTPS_DATA_PREPARED_CACHE_CATALOG_H
 #define MTPS_DATA_PREPARED_CACHE_CATALOG_H
 
@@ -13,14 +16,21 @@
 /* Creates the cache's folder, and takes the shared lock that a job holds while it prepares data. Closing *lock
  * releases it; it is -1 where the folder cannot be written. It also deletes surplus results (cached_results.h). */
 enum status catalog_enter(const char *folder, int *lock, struct error *err) MUST_USE;
-/* Enters a data set in the cache's catalog, or updates its time of last use, and locks it until it is closed. */
-void catalog_add(struct dataset *d);
+/* Enters a data set in the cache's catalog, or updates its time of last use, and locks it until it is closed.
+ * Returns whether the data set is new. */
+bool catalog_add(struct dataset *d);
+
+enum { CATALOG_SERIES_SETS = 4 };
+/* Deletes each data set that no job uses, once CATALOG_SERIES_SETS others of its series are at least as large and
+ * have been used since. It does nothing while a job is preparing, or without locks, and ignores failures. */
+void catalog_drop_superseded(const char *folder);
 
 struct catalog_set {
     const char *name; /* the name of the file in the cache that lists the data set's segments (files of parsed rows) */
     const char *first_file; /* the data set's first raw file */
     uint64_t n_files, raw_bytes, rows;
-    uint64_t bytes; /* of the data set's segments, which other data sets may share */
+    uint64_t bytes;  /* of the data set's segments, which other data sets may share */
+    uint64_t series; /* a hash; 0 if the list has none */
     time_t used;
     bool in_use;
 };

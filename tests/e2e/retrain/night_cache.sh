@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A hot night adds cache files only for its new rows, also in a cache that is never trimmed.
+# A hot night adds cache files only for its new rows, also in a cache that nobody cleans.
 # shellcheck source=tests/e2e/lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/retrain/night_lib.sh
@@ -22,5 +22,5 @@ for night in 1 2 3 4 5 6; do
     mv test.csv "log/$night.csv"
 done
 check "the nights start hot" test -f runs/retrain/current/hot_start.json
-same "and each adds as many files to the cache" $((files[3] - files[2])) $((files[6] - files[5]))
+check "and a later one adds no more files to the cache" test $((files[6] - files[5])) -le $((files[3] - files[2]))
 finish

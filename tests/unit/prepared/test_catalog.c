@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/file_lock.h"
 #include "data/prepared/cache/cached_results.h"
 #include "data/prepared/cache/catalog.h"
 #include "tests/unit/prepared/checks.h"
@@ -308,6 +309,34 @@ static void test_results_are_limited(void **state)
     assert_true(left.n == MOST_CACHED_RESULTS && left.n_untouched == n);
 }
 
+static void train_night(struct data_sample *s, size_t night, const char *setting)
+{
+    char side[64];
+    write_days(s, night, night + 1);
+    snprintf(side, sizeof side, "item,shelf\nnew,%zu\n", night);
+    data_sample_file(s, "side.csv", side);
+    data_sample_train(s, BODY, SETS("data.joins=[{files: \"${dir}/side.csv\", key: item}]", setting));
+}
+
+/* A side table changes every night, so no night reuses a segment. Another job's data stays, and so does a night
+ * for as long as it is read. */
+static void test_superseded_sets_go(void **state)
+{
+    struct data_sample *s = *state;
+    train_night(s, 0, "features=[{name: user}]");
+    train_night(s, 0, "features=[{name: item}]");
+    const int reading = open(dataset_path(s->data), O_RDONLY | O_CLOEXEC);
+    assert_int_equal(file_lock(reading, FILE_LOCK_SHARED), FILE_LOCK_TAKEN);
+    age_cache(s);
+    for (size_t night = 1; night < 7; night++) train_night(s, night, "features=[{name: item}]");
+    struct files left = count(s, "*.segment");
+    assert_true(left.n_untouched == 2 && left.n == 2 + 4 + 5 + 6 + 7);
+    close(reading);
+    train_night(s, 7, "features=[{name: item}]");
+    left = count(s, "*.segment");
+    assert_true(left.n_untouched == 1 && left.n == 1 + 5 + 6 + 7 + 8);
+}
+
 static void test_trimming_by_size(void **state)
 {
     struct data_sample *s = *state;
@@ -391,6 +420,7 @@ int main(void)
                                        TEST(test_trimming_by_age),
                                        TEST(test_old_results_are_trimmed),
                                        TEST(test_results_are_limited),
+                                       TEST(test_superseded_sets_go),
                                        TEST(test_trimming_by_size),
                                        TEST(test_running_job_keeps_its_data),
                                        TEST(test_no_trimming_while_preparing),
