@@ -123,12 +123,26 @@ static void note_folders_above(char *path, const char *here, struct readers *r)
     }
 }
 
+/* Whether a real path lies directly in a folder such as /tmp, where mktemp closes whatever it makes. */
+static bool is_temporary(const char *path)
+{
+    char parent[PATH_MAX];
+    struct stat s;
+    snprintf(parent, sizeof parent, "%s", path);
+    return go_up(parent) && stat(parent, &s) == 0 && s.st_mode & S_ISVTX && s.st_mode & S_IWOTH;
+}
+
 void privacy_note_model(const char *path)
 {
     char real[PATH_MAX];
     struct stat s;
     if (address_is(path) || !realpath(path, real) || stat(real, &s) != 0 || scratch_contains(real)) return;
-    note(readers_of(real, &s), &readers);
+    const struct readers of_model = readers_of(real, &s);
+    /* A temporary folder says nothing about the data, so it counts like a closed scratch disk. */
+    if (of_model.who != READERS_ALL && S_ISDIR(s.st_mode) && is_temporary(real))
+        note_closed_folder(real, of_model, &readers);
+    else
+        note(of_model, &readers);
     note_folders_above(real, NULL, &readers);
 }
 

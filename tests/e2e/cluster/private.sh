@@ -99,6 +99,11 @@ expect_exit 0 "the private one publishes" train scratch/run --publish published 
 same "  closes them, and says so" "$(modes published) $(grep -c 'published is now closed' "$err")" "700 1"
 expect_exit 0 "a private model follows an open export" eval '"$MTPS" export again.1 -o exports && "$MTPS" export typo -o exports'
 same "  and closes its folder" "$(modes exports)" 700
+mkdir -m 1777 tmp && temporary=$(mktemp -d -p tmp)
+expect_exit 0 "a run with open inputs lives in a temporary folder" train "$temporary"
+expect_exit 0 "  and follows an open export" eval '"$MTPS" export again.1 -o live && "$MTPS" export "$temporary" -o live'
+expect_exit 0 "  and is exported to a new folder" "$MTPS" export "$temporary" -o apart
+same "  which alone is closed" "$(modes live apart)" "755 700"
 
 begin project
 chmod 700 . && mkdir ../scratch
