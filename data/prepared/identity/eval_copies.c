@@ -63,7 +63,7 @@ enum status eval_copies_leave_out(const struct eval_copies_spec *spec, bool *has
     if (!source->files.n || raw_expand(source, &paths, &n, NULL) != ST_OK) return ST_OK;
     enum status st = n > 1 ? find_copies(spec, paths, keep_regular(paths, n), &copies, err) : ST_OK;
     if (st == ST_OK) st = copied_files_leave_out_of(source, &copies, err);
-    if (st == ST_OK && spec->warns) copied_files_warn(source->key, &copies);
+    if (st == ST_OK && spec->warns) copied_files_warn(source->named.given ? "the test files" : source->key, &copies);
     if (has_any && copies.n) *has_any = true;
     mem_free(copies.v);
     mem_free(paths);

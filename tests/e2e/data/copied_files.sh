@@ -75,6 +75,7 @@ same "  and among the files that it is given" "$on_test $on_test" "$(evaluates s
 night=("$MTPS" retrain -q job.yaml --test named --publish served --set guard.tolerance=1)
 run "${night[@]}" && run "${night[@]}" --seed 5
 check "  and in the test of a night" grep -qz 'rows 6000.*pairs 6000' "$out"
+check "  whose warning does not blame data.train" grep -q 'the test files: named/2b.csv is a copy' "$err"
 same "  but not in predict" "9001 9001" "$("$MTPS" predict -q double -o - | wc -l) $("$MTPS" predict -q double.bundle -o - | wc -l)"
 run ranks 3 "$MTPS" train -q job.yaml --run-dir double-shared "${tested[@]}"
 same "  on two workers too" "$on_test" "$(metrics)"
