@@ -487,7 +487,8 @@ static enum status settle_decimal(struct settings *s, bool tells, struct error *
 static enum status settle_ids(struct settings *s, struct error *err)
 {
     double n = 0;
-    if (linear_defaults_need_ids(s) && schema_can_read_header(s, &s->data.train)) TRY(row_ids_count(s, &n, err));
+    if (!linear_defaults_need_ids(s) || !row_ids_depend_on_files(s)) return ST_OK;
+    if (schema_can_read_header(s, &s->data.train)) TRY(row_ids_count(s, &n, err));
     if (!(n > 0)) return ST_OK;
     TRY(open_keys_note_ids(s, (size_t)fmax(1, round(n)), err));
     return settings_inherit(s, NULL, INHERIT_RUN, err);

@@ -1,5 +1,7 @@
 #include "cli/config/row_ids.h"
 
+#include <string.h>
+
 #include "common/base/mem.h"
 #include "data/feature/feature.h"
 #include "data/raw/raw.h"
@@ -76,6 +78,16 @@ static enum status count_ids(struct tally *t, double *ids, struct error *err)
             has_lists = t->is_sampled[f] = true;
     }
     return has_lists ? sample_lists(t, ids, err) : ST_OK;
+}
+
+bool row_ids_depend_on_files(const struct settings *s)
+{
+    bool depends = s->data.n_counters > 0; /* a counter may be a list */
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
+        depends |= f->split || f->multi || f->except.n;
+        for (size_t i = 0; i < f->names.n; i++) depends |= strpbrk(f->names.v[i], "*?[") != NULL;
+    }
+    return depends;
 }
 
 enum status row_ids_count(const struct settings *s, double *out, struct error *err)

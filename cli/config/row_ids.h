@@ -4,6 +4,10 @@
 
 #include "common/config/settings.h"
 
+/* Whether a feature may be a list or a pattern. Otherwise the configuration shows the number, and the files, whose
+ * listing may be slow, need not be opened. */
+bool row_ids_depend_on_files(const struct settings *s);
+
 /* Gives the mean number of ids in a row, without those of bucketized numbers. It is 0 for files that cannot be read,
  * which training reports. */
 enum status row_ids_count(const struct settings *s, double *out, struct error *err) MUST_USE;
