@@ -412,13 +412,13 @@ char raw_spelling_training_delimiter(const struct source_cfg *source)
     const struct source_cfg *train = &cfg->data.train;
     struct evidence e = {0};
     struct error ignored;
+    /* A hot start may have its sign from files of another kind, so only a proof counts there, as in training. */
+    const bool needs_proof = !source->named.given || cfg->hot_start.from;
     if (!schema_can_read_header(cfg, train) || probe_first(train, &e, &ignored) != ST_OK || !e.delimiter) {
         const bool is_delimited = train->format == SOURCE_CSV || train->format == SOURCE_TSV;
-        return source->named.given && is_delimited && source_delimiter_is_given(train) ? *train->delimiter : '\0';
+        return !needs_proof && is_delimited && source_delimiter_is_given(train) ? *train->delimiter : '\0';
     }
-    /* A sign may come from a hot start's source, or from later files of another kind. So a file that does not prove it
-     * counts only if the model has certainly learnt that file's numbers by it. */
-    const bool was_read_so = source->named.given && !cfg->hot_start.from && needs_sign(&e);
+    const bool was_read_so = !needs_proof && needs_sign(&e);
     const enum decimal_sign proven = proven_sign(&e);
     return proven == cfg->data.values.decimal || (proven == DECIMAL_OPEN && was_read_so) ? e.delimiter : '\0';
 }

@@ -341,6 +341,14 @@ for file in whole.csv whole.jsonl; do
         --set hot_start.relearn=true
     expect_error 65 'may have decimals or thousands' "  and still doubts a file with commas" "$MTPS" predict "on-$file" other.csv
 done
+cp whole.csv passing.csv
+"$MTPS" train -q --from comma-semicolons --data passing.csv --run-dir on-stated --set hot_start.relearn=true \
+    --set 'data.delimiter=","' >"$out" 2>"$err"
+"$MTPS" export -q on-stated -o on-stated.bundle >"$out" 2>"$err"
+rm passing.csv
+for model in on-stated on-stated.bundle; do
+    expect_error 65 'may have decimals or thousands' "  nor does a stated delimiter in $model" "$MTPS" predict "$model" other.csv
+done
 expect_error 65 'delimiter suggests' "but an unknown delimiter is not guessed" "$MTPS" predict comma-semicolons other.csv
 
 finish
