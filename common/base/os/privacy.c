@@ -298,7 +298,9 @@ enum status privacy_keep_folder(const char *path, struct error *err)
     pthread_mutex_lock(&lock);
     struct readers inputs = readers;
     pthread_mutex_unlock(&lock);
-    if (!is_new) inputs.closed_folders = 0; /* runs on a closed scratch disk are no reason to lock out a server */
+    /* For an existing folder, ignores closed folders around the inputs. Otherwise a run in a private scratch folder
+     * would lock out the server that reads this one. */
+    if (!is_new) inputs.closed_folders = 0;
     limit_folder_to(path, &inputs);
     describe(path, now);
     if (!strcmp(left, now)) return ST_OK;

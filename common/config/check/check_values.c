@@ -19,14 +19,19 @@ static void link_counter(struct counter_cfg *c, const struct values_cfg *values)
     c->sum.values = c->mean.values = c->value.values = values;
 }
 
+static bool has_own_delimiter(const struct source_cfg *source, const struct settings *s)
+{
+    char key[128];
+    snprintf(key, sizeof key, "%s.delimiter", source->key);
+    return config_given(s, key);
+}
+
 /* Whether the source has only inherited a comma that is stated for CSV files with decimal commas. */
 static bool has_comma_of_csv(const struct source_cfg *source, const struct settings *s)
 {
     if (!source->key || s->data.values.decimal != DECIMAL_COMMA || !source->delimiter) return false;
     const struct node *format = s->tree ? config_node(s, "data.format") : NULL;
-    char key[128];
-    snprintf(key, sizeof key, "%s.delimiter", source->key);
-    return format && !strcmp(format->text, "csv") && !strcmp(source->delimiter, ",") && !config_given(s, key);
+    return format && !strcmp(format->text, "csv") && !strcmp(source->delimiter, ",") && !has_own_delimiter(source, s);
 }
 
 static void link_source(struct source_cfg *source, const struct settings *s)
@@ -63,9 +68,7 @@ bool source_values_are_unwrapped(const struct settings *s)
 bool source_delimiter_is_given(const struct source_cfg *source)
 {
     const struct settings *s = source_settings(source);
-    char key[128];
-    snprintf(key, sizeof key, "%s.delimiter", source->key);
-    return source->format != SOURCE_CSV || config_given(s, key) || config_given(s, "data.delimiter");
+    return source->format != SOURCE_CSV || has_own_delimiter(source, s) || config_given(s, "data.delimiter");
 }
 
 bool source_has_commas_twice(const struct source_cfg *source)

@@ -16,7 +16,7 @@
 #define CKPT_IMPORTED "imported/" /* the prefix of a table's one-byte mark: 1 if imported, 0 if perhaps with counts */
 #define CKPT_SCALE "scale/"       /* the prefix of the array with the scale of a table */
 #define CKPT_IMPORT_UUID "import" /* the run_uuid of a checkpoint that has vectors and no model */
-/* The array which says that the tables without a mark have never got vectors. */
+/* A checkpoint has this array if it marks every import. A table without a mark then has no imported vectors. */
 #define CKPT_MARKED "imports_marked"
 
 /* Whether `mtps ckpt import` gave a table vectors without counts of occurrences. The checkpoint's training state

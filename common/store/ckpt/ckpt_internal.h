@@ -85,7 +85,8 @@ size_t ckpt_path_length(const char *path);
 /* Returns a number that changes when the checkpoint in this folder is replaced, whatever the process holds. It is 0
  * if there is none. */
 uint64_t ckpt_identity(const char *path);
-enum { CKPT_OPEN_ATTEMPTS = 8 }; /* at a checkpoint that is replaced while it is opened */
+/* How often a reader tries to open a checkpoint that another process keeps replacing. */
+enum { CKPT_OPEN_ATTEMPTS = 8 };
 /* Where a file system cannot exchange two names at once, the checkpoint that is being replaced has this before its
  * name for a moment. ckpt_await_exchange() waits briefly while that is so. */
 #define CKPT_ASIDE "replaced-"
