@@ -7,3 +7,4 @@ mtps_e2e(released_vectors_onnx released_vectors ARGS onnx EXTENDED "needs ONNX R
 mtps_e2e(decayed decayed ROOMS common/math ps serve)
 mtps_e2e(released_anew released_anew COST 15 ROOMS cli common/config worker)
 mtps_e2e(weighted weighted COST 2 ROOMS data/prepared worker)
+mtps_e2e(released_card released_card COST 2 ROOMS common/store worker/gpu)

@@ -36,6 +36,7 @@
 # stored/16.tar.zst, by 0.16.0: a run with factors on the odds and limited numbers, and its calibration; paused runs with their
 #   source's scores, with two lanes, and of lr; a run with weights of 0; two nights; and a pickle. Its checkpoints have format 8,
 #   and its bundles 5 and 6.
+# stored/emulated_card.tar.zst, by 0.17.0 on the emulated card: a finished run and a paused hot start, for released_card.sh.
 # stored/defaults.tar.zst, by 0.8.0, 0.9.0 and 0.14.0: models whose defaults have changed, for released_defaults.sh.
 # stored/padded_lists.tar.zst, by 0.13.0: models whose list has `missing`, for released_lists.sh.
 # stored/readings.tar.zst, by 0.13.0: models with a decimal comma or JSON Lines, for released_readings.py.
