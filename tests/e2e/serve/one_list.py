@@ -89,7 +89,8 @@ def train(name, config, **sources):
 def count_recall(model, config, test, k, as_replayed=False, **options):
     """Rows that make the same request share a list, in which each of their items counts once.
 
-    With as_replayed, rows share a list only if their times and all their inputs are equal, even those that retrieval ignores."""
+    With as_replayed, rows share a list only if all their inputs are equal, even those that retrieval ignores.
+    The time is part of a request only if the bundle takes events."""
     is_positive = (lambda row: row["click"] == "1") if "label" in config["tasks"]["next"] else (lambda row: True)
     read = {*model.inputs} - {"item"}
     if "ranking" not in config and not as_replayed:
@@ -98,7 +99,7 @@ def count_recall(model, config, test, k, as_replayed=False, **options):
     queries = defaultdict(set)
     for row in filter(is_positive, test):
         context = tuple((name, row[name]) for name in sorted(read) if name in row)
-        queries[row["user"], row["time"] if takes_events or as_replayed else "", context].add(row["item"])
+        queries[row["user"], row["time"] if takes_events else "", context].add(row["item"])
     hits, targets = defaultdict(int), defaultdict(int)
     for (user, time, context), items in queries.items():
         events = [{name: row[name] for name in model.event_inputs} for row in test if row["user"] == user and row["time"] < time]
@@ -147,7 +148,7 @@ def check(seed):
     with mtps_infer.Model("blind-bundle") as model:
         for k in TOP_K:
             counted = [count_recall(model, config, test, k)]
-            # A replay of the requests asks again for each time and context, and evaluation's own search does not.
+            # A replay of the requests asks again for each context, and evaluation's own search does not.
             if "time" in config["data"]:
                 counted.append(count_recall(model, config, test, k, as_replayed=True))
             is_equal = any(abs(printed[f"served.recall@{k}"] - recall) < 1e-7 for recall in counted)
