@@ -24,6 +24,7 @@ struct row_comparison {
     bool replaces_sums;    /* the model has so changed that the learnt rows' checksums may have to be recomputed */
     bool has_lost_feature; /* the learnt rows' checksums include a feature that the model no longer has */
     uint64_t n_stale;      /* the rows whose checksums were recomputed */
+    uint64_t n_spared;     /* about how many late rows a task skips unlearnt, at most (start_facts_count()) */
     uint64_t recounted;    /* the tasks whose counts of learnt labels were stored too high (learnt_weights.h) */
     /* The files that the checkpoint's run has learnt; read only if it has stored no checksums of its rows. */
     struct learnt *files;

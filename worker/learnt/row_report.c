@@ -230,12 +230,12 @@ static void log_choice(const struct row_comparison *c)
         log_line(of_rows, "hot",
                  "hot start: %" PRIu64 " rows are learnt again, because rows or labels of their periods have changed",
                  v->n_again);
-    if (v->n_spared)
+    if (c->n_spared)
         log_line(LOG_INFO, "hot",
                  "hot start: about %" PRIu64 " late rows in rewritten files are skipped too, "
                  "because they cannot be told from the learnt rows around them; "
-                 "late rows at the end of a file, or in a new file, are always learnt",
-                 v->n_spared);
+                 "late rows in a new file, or appended to an otherwise unchanged one, are always learnt",
+                 c->n_spared);
     if (v->n_corrected)
         log_line(LOG_INFO, "hot",
                  "hot start: about %" PRIu64 " corrected labels are skipped too, "

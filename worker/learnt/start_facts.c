@@ -89,10 +89,11 @@ enum status start_facts_count(struct row_comparison *c, const struct settings *t
     const struct settings *s = c->session->spec.settings;
     const struct learnt_verdict *v = &c->partial;
     *out = (struct learning_facts){.n_tasks = smaller(s->n_tasks, MOST_RULED_TASKS), .source_can_score = true};
-    *comparable = 0;
+    *comparable = c->n_spared = 0;
     for (size_t k = 0; k < out->n_tasks; k++) {
         struct task_facts *t = &out->tasks[k];
         TRY(comparison_judge(c, start_facts_tied_tasks(s, k), &c->partial, err));
+        if (v->n_spared > c->n_spared) c->n_spared = v->n_spared;
         *t = (struct task_facts){.is_added = is_added(c, then, k),
                                  .is_active = s->tasks[k].weight > 0,
                                  .retrieves = k >= s->n_ranking_tasks,

@@ -57,10 +57,13 @@ static void set_periods(const struct row_selection *j, struct group *first, stru
  * file's first chunk has no such hash. It is matched with the learnt chunk that precedes the match of the second. */
 static void align_file(struct alignment *a, struct group *first, struct group *end)
 {
+    struct group *last_matched = NULL;
     for (struct group *g = first; g < end; g++) {
         const size_t i = g->first != 0 ? find_slot(a, g) : a->n_slots;
+        if (g->slot) last_matched = g;
         if (g == first + 1 && !first->slot && i && i < a->n_slots && !a->is_taken[i - 1]) take(a, i - 1, first);
     }
+    if (last_matched) last_matched->ends_file = true;
     set_periods(a->judge, first, end);
 }
 

@@ -301,7 +301,9 @@ void selection_skip_expired(const struct row_selection *j, size_t task, double e
  *
  * No span is skipped in two cases. One is that the spans have few rows compared with the run's new rows, so that
  * repeating them does little harm. The other is that their late rows are many compared with the new rows, as when
- * times are dates and the last learnt day was not over yet. */
+ * times are dates and the last learnt day was not over yet.
+ *
+ * Nor is the last learnt chunk of a file skipped if it has gained rows, because that is where a log grows. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
     double n_fresh = 0, n_late = 0, n_again = 0;
@@ -314,7 +316,8 @@ static void spare_slots(const struct row_selection *j, struct group *groups, siz
         }
     }
     if (n_again <= FEW * n_fresh || 2 * n_late > n_fresh) return;
-    for (struct group *g = groups; g < groups + n; g++) g->is_spared = differs_little(j, g);
+    for (struct group *g = groups; g < groups + n; g++)
+        g->is_spared = differs_little(j, g) && !(g->ends_file && n_gained(g) > 0);
 }
 
 /* Whether task k - 1 would be biased by learning the rows that arrived late, without the other rows of their days or

@@ -28,6 +28,7 @@ struct group {
     double period;                  /* identifies the day or file that is learnt again as a whole; or NaN */
     struct group *file;             /* only for a chunk of a file: the entry of that whole file */
     bool is_fresh;            /* the rows are from a new period, and are not late additions to a learnt day or file */
+    bool ends_file;           /* only for a chunk: it is the last of its file that matches a learnt one */
     bool is_spared;           /* only a few of these learnt rows have changed, so all are still skipped */
     bool is_remnant;          /* the files have since lost rows here, and the rest is skipped */
     uint64_t corrected_tasks; /* a bit for each task whose few or expired labels in these rows are ignored */

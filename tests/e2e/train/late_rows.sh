@@ -86,6 +86,7 @@ trains 0 0 "  and has nothing left to learn" spared
 log 4000 28000 "$many; if (day == 3 && n % 40 == 0) like = 1" >log/export.csv
 trains 8200 8800 "  late likes among them" first
 masks click watch
+check "  which still skip that day's late rows" grep -qE 'about (9..|1000) late rows' "$err"
 log 4000 28000 "$many; if (day == 3) seconds += 3" >log/export.csv
 trains 8200 8800 "  a day with repaired watch times among them" first
 masks click like

@@ -107,7 +107,7 @@ static void add_row(struct buffer *text, int second, int click, const char *like
 
 static void open_log(struct data_sample *s, const struct log *log, const struct story *c, bool lacks_feature)
 {
-    static const char CONFIG[] = "data: {train: '${dir}/log.csv'}\n"
+    static const char CONFIG[] = "data: {train: '${dir}/log*.csv'}\n"
                                  "features: [{name: request}, {name: second, column: time}]\n"
                                  "tasks: {click: {label: click, loss: bce}, like: {label: like, loss: bce}}\n";
     char joins[200];
@@ -198,10 +198,30 @@ static void a_removed_feature_changes_no_story(void **state)
     tell_stories(state, true);
 }
 
+/* 14: A file without times is rewritten for its likes, and gains a last row. The other new rows are so few that they
+ * do not justify repeating a chunk, but more than twice the late ones. */
+static void a_row_at_the_end_of_a_rewritten_file_is_learnt(void **state)
+{
+    enum { N_NEW = 3 };
+    const struct story c = {.is_untimed = true};
+    struct learnt_slots record = {0};
+    int learnt[2];
+    open_log(*state, &(struct log){0}, &c, false);
+    run(*state, &record, false, learnt);
+    data_sample_file(*state, "log2.csv", "time,request,click,like\n1,a,0,1\n2,b,1,0\n3,c,0,0\n");
+    open_log(*state, &(struct log){.n_flipped = 200, .n_late = 1}, &c, false);
+    run(*state, &record, false, learnt);
+    assert_in_range(learnt[CLICK], N_NEW + 1, DAY / 10); /* a chunk has 32 rows on average */
+    assert_int_equal(learnt[LIKE], N_NEW + 1 + 2 * DAY);
+    slots_close(&record);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(each_task_learns_what_the_story_says, data_sample_setup, data_sample_teardown),
-        cmocka_unit_test_setup_teardown(a_removed_feature_changes_no_story, data_sample_setup, data_sample_teardown)};
+        cmocka_unit_test_setup_teardown(a_removed_feature_changes_no_story, data_sample_setup, data_sample_teardown),
+        cmocka_unit_test_setup_teardown(a_row_at_the_end_of_a_rewritten_file_is_learnt, data_sample_setup,
+                                        data_sample_teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
