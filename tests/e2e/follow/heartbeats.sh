@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # An event that merely lacks a part of its key is no heartbeat, and a wrong clock on it costs no labels.
+# Without heartbeats, a stalled event log delays the rows by one timeout.
 . "${TOP:?}/tests/e2e/lib.sh"
 
 t0=1700000000
@@ -39,4 +40,16 @@ keeps_labels "a like without an item, in a file of its own" 1b.csv u1,
 keeps_labels "a row without a key after the events of a file" 1.csv ,
 expect_exit 0 "a heartbeat in a file of its own" play 1b.csv ,
 same "  is believed" "0.25 0.25 0.00 " "$(rates)"
+
+# ---- several writers have a file of the same hour, and each ends a little earlier than the one before
+rm -r log likes run
+mkdir log likes
+rows_of 0 >log/0.csv
+{ rows_of 0 | awk 'NR % 4 == 1' && echo ",,$((t0 + 3600))"; } >likes/0.csv
+for writer in 1 2 3; do rows_of 1 | awk -v w=$writer 'NR == 1 || NR % 3 == (w + 1) % 3 && NR < 125 - 4 * w' >log/1-$writer.csv; done
+sed -i 's/wait: 10 s/wait: 1 s, timeout: 1 s/' job.yaml
+expect_exit 0 "a start while the event log stalls" follow
+sleep 2.1
+expect_exit 0 "after the timeout of their common wait" follow
+same "  the rows of all writers are learnt" "120 40 38 37" "$("$MTPS" passes list run | awk 'NR > 1 { print $4 }' | xargs)"
 finish

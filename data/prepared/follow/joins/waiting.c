@@ -64,8 +64,10 @@ const struct wait_record *waiting_begun_for(const struct waiting *w, const char 
  * if its wait begins now. That record counts in two cases:
  *
  *   - It is about this same delivery, and the file has not been replaced by one with newer rows.
- *   - It is about earlier rows whose events have still not all arrived. The event log has then been stalled since that
- *     wait began, and the delivery has waited since then, or since its own arrival if that is later. */
+ *   - It is about other rows whose events have still not all arrived. The event log has then been stalled since that
+ *     wait began, and the delivery has waited since then, or since its own arrival if that is later. Those rows may
+ *     end a little later than the delivery's, as do another writer's of the same period. Much later ones prove no
+ *     stall, since their times may be wrong. */
 static double waited_since(const struct waiting *w, const struct event_log *log, const struct wait_record *rows)
 {
     if (!w->last) return NAN;
@@ -73,9 +75,9 @@ static double waited_since(const struct waiting *w, const struct event_log *log,
     bool is_same_file = waiting_begun_for(w, rows->first.path, rows->first.from) != NULL;
     if (is_same_file && rows->rows <= earlier) return w->since;
     double watermark = event_log_watermark(log, (struct time_span){earlier, earlier});
-    bool is_about_later_rows = earlier > rows->rows;
+    bool is_about_much_later_rows = earlier > rows->rows + log_clock_reach(w->clock);
     bool stall_has_ended = watermark > earlier + event_log_cfg(log)->events.wait;
-    if (is_about_later_rows || stall_has_ended) return NAN;
+    if (is_about_much_later_rows || stall_has_ended) return NAN;
     return fmax(w->since, moment_of(w->delivery->arrival));
 }
 
