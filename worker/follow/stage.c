@@ -724,6 +724,16 @@ bool stage_yields(const struct stage *s, const char *run_dir)
     return s->start.state == START_RECONFIGURE && request_next(run_dir).kind != REQUEST_NONE;
 }
 
+bool stage_has_lost_checkpoint(const struct stage *s)
+{
+    struct ckpt *c;
+    struct error why;
+    if (s->start.state != START_RECONFIGURE || s->borrowed) return false;
+    if (ckpt_open(s->checkpoint, true, &c, &why) != ST_OK) return true;
+    ckpt_close(c);
+    return false;
+}
+
 bool stage_idle_reason(struct stage *s, char out[PATH_MAX])
 {
     const struct held_rows held = intake_held_rows(s->intake);

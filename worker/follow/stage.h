@@ -85,6 +85,9 @@ enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
  * because a request of `mtps passes` is pending (requests.h). The job then carries out that request under its old
  * configuration. */
 bool stage_yields(const struct stage *s, const char *run_dir);
+/* Whether the checkpoint from which a new configuration is to start has been damaged or deleted while the job waited
+ * for its first pass. The stage must then be planned anew. */
+bool stage_has_lost_checkpoint(const struct stage *s);
 /* Says why an idle job has rows but no pass yet, or gives "". Returns whether that has changed since the last call. */
 bool stage_idle_reason(struct stage *s, char out[PATH_MAX]);
 /* Whether follow.stop_when_idle asks for the end. */

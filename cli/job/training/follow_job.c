@@ -188,7 +188,8 @@ static enum status await_columns(struct following *g, struct shared_start *out, 
     prometheus_write(g->prometheus);
     char why[PATH_MAX];
     if (!ready && stage_idle_reason(&g->stage, why)) report_idle(g, why);
-    if (s->first_item.kind == INTAKE_END || (!ready && stage_yields(s, g->wanted->run_dir)))
+    bool needs_new_plan = ready ? stage_has_lost_checkpoint(s) : stage_yields(s, g->wanted->run_dir);
+    if (s->first_item.kind == INTAKE_END || needs_new_plan)
         *out = (struct shared_start){.postponed = true, .settles = *g->first_file != 0};
     else if (ready)
         *out = (struct shared_start){

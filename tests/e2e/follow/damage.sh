@@ -95,4 +95,27 @@ next_pass
 next_pass
 is_sound "silent damage"
 stop TERM
+
+# ---- while a new configuration waits for its first pass
+earlier=(--set data.train.files=logs/few --set 'checkpoint.every=1 steps')
+changed=("${earlier[@]}" --set train.batch_size=64)
+deliver few/1.csv 1 128
+deliver few/2.csv 129 256
+expect_exit 0 "a job with two checkpoints" "${catch_up[@]}" "${earlier[@]}" --run-dir before
+cp -r before intact
+deliver few/3.csv 257 384
+expect_exit 0 "  gets another batch size" "${catch_up[@]}" "${changed[@]}" --run-dir intact
+has_learnt_or_ended() { has_pass "$1" 3 || ! kill -0 "$job" 2>/dev/null; }
+for harm in rm flip; do
+    cp -r before $harm
+    rm logs/few/3.csv
+    out=live.out err=$harm.log in_background "${follow[@]}" "${changed[@]}" --run-dir $harm
+    until_true grep -q 'the model will be built with the next pass' $harm.log
+    $harm "$(newest $harm)/$sparse"
+    deliver few/3.csv 257 384
+    until_true has_learnt_or_ended $harm
+    err=$harm.log check "$harm: the job goes back to the older one" grep -q 'checkpoint step-.* skipped' $harm.log
+    stop TERM
+    same "  and gets the same model" "$(digest intact)" "$(digest $harm)"
+done
 finish
