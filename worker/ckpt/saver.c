@@ -111,6 +111,14 @@ static bool may_build(const struct saver_spec *s, uint64_t changed)
            (double)(b->bytes + changed) <= cfg->increments_share * (double)b->full_bytes;
 }
 
+/* A followed job may save the step that it resumed from again, with a later position in its journal. That checkpoint
+ * takes the place of the earlier one, and so cannot build on it. */
+static bool replaces_base(const struct saving *g)
+{
+    const struct saver_base *b = g->spec.base;
+    return session_follows(g->spec.session) && b && b->name[0] && b->step == g->state.step;
+}
+
 static enum status write_dense(struct saving *g, struct ckpt_file_info *info, struct error *err)
 {
     const struct model *model = g->spec.session->model;
@@ -226,7 +234,8 @@ static enum status expect_bytes(struct saving *g, const char *dir, uint64_t *out
     g->state.evicted += stats.evicted;
     size_t n;
     model_tensors(s->session->model, &n);
-    g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes) && base_check_before_save(dir, s->base);
+    g->changes = !is_best(&g->state) && !replaces_base(g) && may_build(s, stats.changed_bytes) &&
+                 base_check_before_save(dir, s->base);
     if (g->changes) g->base = *s->base;
     uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
     /* A power of two divides evenly among the usual numbers of threads. */
@@ -339,6 +348,7 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
     TRY(plan_files(g, err));
     TRY(add_padding(g, &bytes, err));
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
+    if (replaces_base(g)) ckpt_save_replaces(g->save);
     enum status st = take_snapshot(g, err);
     if (st == ST_OK && g->spec.spares)
         ckpt_spares_take(g->save, g->spec.spares, g->arrays.attached, g->arrays.n_attached);

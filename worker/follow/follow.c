@@ -318,6 +318,9 @@ static enum status obey_orders(struct follow_run *f, enum order_kind *end, struc
     *end = o.kind;
     if (f->run.reported_step < f->run.state.step) TRY(progress_report(&f->run, err));
     if (o.kind == ORDER_ROLL_BACK) return run_settle(&f->run, err);
+    /* A stage that updates the guard takes no step, so it must replace the checkpoint that it began with. */
+    if (leads(&f->run) && o.kind == ORDER_NEXT_STAGE && f->stage->start.state == START_UPDATE_GUARD)
+        f->run.last_commit = UINT64_MAX;
     TRY(save_checkpoint(f, true, err));
     apply_retention(f);
     return ST_OK;

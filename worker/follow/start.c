@@ -122,6 +122,24 @@ static struct start go_on_to_new_files(const struct start_facts *f, struct start
     return s;
 }
 
+/* Plans the stage that must come before `next`, if that builds a model and so skips set-aside passes from the index
+ * `first` on. Otherwise it returns `next`. */
+static struct start update_guard_before(const struct start_facts *f, struct start next, size_t first)
+{
+    if (!next.builds_model || f->checkpoint != CHECKPOINT_OWN) return next;
+    const struct pass_event *v = f->history->events;
+    size_t end = next.first;
+    while (end > first && (!v[end - 1].aside || v[end - 1].dropped)) end--;
+    if (end == first) return next;
+    return (struct start){.state = START_UPDATE_GUARD,
+                          .config = USE_CHECKPOINT_CONFIG,
+                          .postpones = next.postpones,
+                          .lanes = v[end - 1].lanes,
+                          .first = first,
+                          .end = end,
+                          .then = THEN_NEXT_STAGE};
+}
+
 struct start start_decide(const struct start_facts *f)
 {
     const struct history *h = f->history;
@@ -139,5 +157,5 @@ struct start start_decide(const struct start_facts *f)
     bool repeats = leading < h->n_events;
     bool is_erasure_due = repeats ? is_after_erasure(f, leading) : f->erasure != 0;
     if (is_erasure_due && f->checkpoint != CHECKPOINT_NONE) return (struct start){.state = START_ERASE};
-    return repeats ? repeat_recorded(f, s, leading) : go_on_to_new_files(f, s);
+    return update_guard_before(f, repeats ? repeat_recorded(f, s, leading) : go_on_to_new_files(f, s), s.first);
 }

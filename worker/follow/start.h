@@ -71,6 +71,9 @@ enum start_state {
     START_REBUILD,
     /* The journal has passes after the checkpoint, and they are learnt again. */
     START_REPEAT,
+    /* A model for a new configuration comes next, but the checkpoint's guard has not seen the last passes that were
+     * set aside, and so could never accept them. It sees them again, and the checkpoint is replaced. */
+    START_UPDATE_GUARD,
     /* Nothing has been learnt, so the first new pass builds the model. */
     START_NEW_RUN,
     /* The configuration has changed, but training must go on with the earlier one for now. */

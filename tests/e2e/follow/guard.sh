@@ -86,10 +86,17 @@ expect_error 66 'has no journal' "ls is list" "$MTPS" passes ls s
 
 # ---- a lasting change
 # shellcheck disable=SC2016
-for hour in 17 18 19 20; do deliver $hour '$2 = "u" $2'; done
-expect_exit 0 "users get new ids for good" "${catch_up[@]}" --run-dir job --publish served
-check "the third such pass confirms it, and the first two are learnt" \
-    grep -q ',19:accepted:unknown_ids,20:accepted:unknown_ids,21:learnt:unknown_ids$' <(findings job)
+for hour in 17 18; do deliver $hour '$2 = "u" $2'; done
+cp -r job reshaped
+expect_exit 0 "users get new ids" "${catch_up[@]}" --run-dir reshaped
+for hour in 19 20; do deliver $hour "\$2 = \"u\" \$2"; done
+confirmed=',19:accepted:unknown_ids,20:accepted:unknown_ids,21:learnt:unknown_ids$'
+expect_exit 0 "and keep them for good" "${catch_up[@]}" --run-dir job --publish served
+check "the third such pass confirms it, and the first two are learnt" grep -q "$confirmed" <(findings job)
+expect_exit 0 "a job that gets another batch size after those two" \
+    ranks 3 "${catch_up[@]}" --run-dir reshaped --servers 1 --set train.batch_size=96 --set checkpoint.increments=4
+check "learns them too" grep -q "$confirmed" <(findings reshaped)
+expect_exit 0 "and has sound checkpoints" "$MTPS" ckpt verify reshaped
 
 # ---- a new task
 for hour in 21 22 23 24 25 26 27 28 29 30; do deliver $hour "\$2 = \"u\" \$2"; done

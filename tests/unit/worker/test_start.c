@@ -53,7 +53,8 @@ static const struct {
     {"without checkpoints all is repeated", "Cpp", false, {0}, {START_REBUILD, RECORDED, EVENTS(0, 3), NEXT}},
     {"a dropped first pass still gives the statistics", "Dd", false, {0}, {START_REBUILD, RECORDED, EVENTS(0, 2), NEXT}},
     {"a stage ends before a configuration", "CppCp", false, {AT(1)}, {START_REPEAT, EARLIER, EVENTS(1, 3), NEXT}},
-    {"the next one begins with it", "CpaCp", false, {AT(2)}, {START_REBUILD, RECORDED, EVENTS(3, 5), NEXT}},
+    {"the guard sees what was set aside before it", "CpaCp", false, {AT(2)}, {START_UPDATE_GUARD, EARLIER, EVENTS(2, 3), NEXT}},
+    {"the next one begins with it", "CpaCp", false, {AT(3)}, {START_REBUILD, RECORDED, EVENTS(3, 5), NEXT}},
     {"a stage ends before other lanes", "Cpww", false, {AT(1)}, {START_REPEAT, EARLIER, EVENTS(1, 2), NEXT}},
     {"passes keep their lanes", "Cpww", false, {AT(2)}, {START_REPEAT, .lanes = 4, EVENTS(2, 4), NEXT}},
 
@@ -81,7 +82,8 @@ static const struct {
     {"and new files", "Cp", true, {AT(2), HOT}, {.state = START_REFUSE_CHANGE}},
 
     {"a hot start alone changes nothing", "Cp", false, {AT(2), .hot_start = true}, {START_RESUME, EVENTS(2, 2)}},
-    {"a change builds a model", "Cpa", false, {AT(2), HOT}, {START_RECONFIGURE, BUILDS, EVENTS(3, 3)}},
+    {"a change builds a model", "Cpad", false, {AT(3), HOT}, {START_RECONFIGURE, BUILDS, EVENTS(4, 4)}},
+    {"once the guard knows what was set aside", "Cpad", false, {AT(2), HOT}, {START_UPDATE_GUARD, EARLIER, EVENTS(2, 3), NEXT}},
     {"after the earlier one has caught up", "Cpp", false, {AT(2), HOT}, {START_REPEAT, EARLIER, EVENTS(2, 3), NEXT}},
     {"a request postpones it", "Cp", false, {AT(2), HOT, .has_request = true}, {START_POSTPONE, EARLIER, .postpones = true, EVENTS(2, 2)}},
     {"so do old files, with the old lanes", "Cp", false, {AT(2), HOT, .postponed = true, .lanes = 4}, {START_POSTPONE, EARLIER, .postpones = true, EVENTS(2, 2)}},
@@ -133,6 +135,7 @@ static void assert_stages_cover(const char *journal, size_t position)
         assert_true(s.then == THEN_FOLLOW ? s.end == h.n_events && s.lanes == 2 : s.end > position);
         for (size_t i = position; i < s.end; i++) {
             if (pass_event_trains(&events[i])) assert_true(i >= s.first && events[i].lanes == s.lanes);
+            if (events[i].aside) assert_true(i >= s.first);
             assert_int_equal(events[i].configures, s.builds_model && i == s.first);
         }
     }
