@@ -54,6 +54,11 @@ double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows
     return before;
 }
 
+void timeline_drop_last(struct timeline *t)
+{
+    if (t->n) t->n--;
+}
+
 struct wire_expiry expiry_of(const struct timeline *t, double before, double period)
 {
     struct wire_expiry e = {0};

@@ -36,6 +36,8 @@ bool timeline_read(struct timeline *t, const void *bytes, size_t n);
  *
  * If `time` is NaN, it records nothing and returns NaN. These steps then get the time of the next call. */
 double timeline_add(struct timeline *t, uint64_t step, double time, bool by_rows);
+/* Takes back the newest time, if there is one. Its steps get the time that is added next. */
+void timeline_drop_last(struct timeline *t);
 
 /* Returns the servers' order for evicting a table's expired embedding rows: which hash buckets to scan, and the step
  * before which a row's last update counts as too old. `before` is the timeline's previous newest time, from

@@ -112,13 +112,13 @@ static void report_idle(struct follow_run *f)
 }
 
 /* Deletes the embedding rows that have expired. The other workers wait, so that none pulls a row
- * while it is being deleted. */
-static enum status evict_rows(struct follow_run *f, struct error *err)
+ * while it is being deleted. `first_step` is that of the pass that has just been trained on. */
+static enum status evict_rows(struct follow_run *f, uint64_t first_step, struct error *err)
 {
     const struct train_state *state = &f->run.state;
-    enum status st = leads(&f->run) ? log_state_evict(&f->stage->log, f->spec->session, f->spec->client,
-                                                      state->past.steps + state->step, err)
-                                    : ST_OK;
+    const struct range steps = {first_step, state->past.steps + state->step};
+    enum status st =
+        leads(&f->run) ? log_state_evict(&f->stage->log, f->spec->session, f->spec->client, steps, err) : ST_OK;
     return team_agree(f->spec->session->team, st, err);
 }
 
@@ -208,8 +208,9 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     TRY(team_agree(f->spec->session->team, st == ST_OK ? count_pass(f, err) : st, err));
     TRY(held_vectors_take_back(f, err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
+    const uint64_t first_step = f->run.state.past.steps + f->run.state.step;
     /* A model that has learnt nothing cannot help to judge a pass. */
-    bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
+    bool is_blank = first_step == 0;
     if (!is_blank) TRY(measure_skew(f, p, false, err));
     TRY(row_checks_run(f->spec->session, p->data, err));
     TRY(widen_ranges(f, err));
@@ -218,7 +219,7 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     TRY(train_pass(f, err));
     TRY(renew_factors(f, err));
     if (is_blank) TRY(measure_skew(f, p, true, err));
-    TRY(evict_rows(f, err));
+    TRY(evict_rows(f, first_step, err));
     if (leads(&f->run)) log_pass(f, p);
     TRY(verdicts_after_pass(f, p, err));
     TRY(pass_items_after(f, p, err));

@@ -101,16 +101,29 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
-/* Nothing is evicted after a pass for which the log's clock cannot be trusted as the present time, as after wrong
- * timestamps. The steps of such a pass get the time of the next pass with a trusted clock. */
-enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
-                            struct error *err)
+/* Adds the current pass to the timeline, and returns what timeline_add() does. Steps that get no time here get the
+ * next one that is added. That holds for a pass whose clock cannot be trusted, as after wrong timestamps. */
+static double date_steps(struct log_state *s, struct range steps)
+{
+    const struct pass_time *t = &s->time;
+    bool by_rows = s->saved_clock.by_rows;
+    /* The last pass before a gap in the log may have had rows from after it, which were taken for outliers. */
+    if (by_rows && t->verdict == TIME_JUMPED && !t->is_explained) timeline_drop_last(s->timeline);
+    if (!t->is_present) return NAN;
+    /* The rest of a delivery may bring ids back, so its time must not count yet. That of the earlier deliveries is
+     * added instead, since it may be that no pass ends where a delivery does. */
+    if (t->is_partial) return timeline_add(s->timeline, steps.first, t->before, by_rows);
+    return timeline_add(s->timeline, steps.end, join_state_clock(s->joins)->steady, by_rows);
+}
+
+enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client,
+                            struct range steps, struct error *err)
 {
     const struct settings *settings = session->spec.settings;
     const struct model_tables *tables = session->tables;
     bool any = false;
-    if (!evicts(settings) || !s->time.is_present) return ST_OK;
-    double before = timeline_add(s->timeline, step, join_state_clock(s->joins)->steady, s->saved_clock.by_rows);
+    if (!evicts(settings)) return ST_OK;
+    double before = date_steps(s, steps);
     struct wire_expiry *orders = mem_array(tables->n + 1, sizeof *orders);
     if (!orders) return mem_error(err, "eviction", tables->n * sizeof *orders);
     for (size_t t = 0; t < tables->n; t++) {

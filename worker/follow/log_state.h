@@ -30,9 +30,9 @@ void log_state_close(struct log_state *s);
 /* Reports if the time of the current pass is far from the log's clock, or has made that clock jump. */
 void log_state_report_time(const struct log_state *s, uint64_t pass);
 /* Evicts the embedding rows that have not been updated for their table's evict.unseen. Call it after the current
- * pass has been trained on. `step` is the number of steps so far, counted as in a row's last_step. */
-enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client, uint64_t step,
-                            struct error *err) MUST_USE;
+ * pass has been trained on. `steps` are those of the pass, counted as in a row's last_step. */
+enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client,
+                            struct range steps, struct error *err) MUST_USE;
 
 /* Returns the first step that was trained within the last `period` seconds of the log's time, or an earlier one: all
  * steps before it are older. Call it after log_state_evict(). It is 0 while the log's current time is not known, and

@@ -110,7 +110,30 @@ same "  and evicts nothing before it has lasted" "0 1 2 3 720 721" "$(kept)"
 both 723 724 725 726 727 728
 go_on "once it has lasted"
 check "  it is believed" grep -q 'for several passes, so the clock of the log moves to the new time' "$err"
-same "  and only the old ids go" "$(list 720 727)" "$(kept)"
+same "  and the old ids go, but for those of the last pass before it" "3 $(list 720 727)" "$(kept)"
+
+unjoined=(--set 'data.joins=[]' --set tasks.like=null)
+one_file() { for h; do hour "$h"; done | sed '1!{/^row/d}' | put "$story/rows/$(printf %03d "$1").csv"; }
+
+begin outage
+log_of rows 0 1 2 {721..728}
+one_file 3 4 5 720
+go_on "a delivery that ends after a pause" "${unjoined[@]}"
+same "  keeps its new ids when the clock jumps" "3 4 5 $(list 720 728)" "$(kept)"
+
+# The ids of the hours 0 to 3 return after 18 hours, which is within the period.
+begin cut
+log_of rows 0 1 2 3
+one_file {4..27}
+go_on "a delivery of a day in many passes" "${unjoined[@]}" --set follow.pass_rows=100 \
+    --set 'features.2={name: recent, expr: "if(row < 100, 99, floor(row / 100) % 18)", key: uint64}'
+same "  evicts no id that a later pass has" "1,200 2,200 3,200" "$(dump recent | cut -d, -f1,2 | grep '^[123],' | sort | paste -sd' ')"
+same "  but an old one at its end" 0 "$(dump recent | grep -c '^99,')"
+
+begin endless
+log_of rows {0..26}
+go_on "passes that all end inside a delivery" "${unjoined[@]}" --set follow.pass_rows=199 --set follow.min_rows=199
+same "  evict too, one pass later" "$(list 2 24)" "$(kept)"
 
 begin accepted
 both 0 1 2 3 4 5 6 7 8 9
@@ -244,7 +267,7 @@ go_on "an event log that does not exist" --set tasks.like=null --set 'data.joins
 same "  holds up no other task" "0 1" "$(learnt)"
 
 begin host
-untimed=(--set data.time=null --set 'data.joins=[]' --set tasks.like=null)
+untimed=(--set data.time=null "${unjoined[@]}")
 log_of rows 0 1 2
 go_on "a log without data.time" "${untimed[@]}"
 log_of rows 3 4 5 6

@@ -273,9 +273,12 @@ static enum status learn(struct join_state *s, const struct journal_record *reco
     bool by_rows = s->settings->data.time.text != NULL;
     out->time = by_rows ? rows_time : record->time;
     const struct time_span period = {record->pass.earliest, rows_time};
+    const struct log_clock old = s->clock;
     out->verdict =
         by_rows ? log_clock_advance_over(&s->clock, period) : log_clock_advance_by_host(&s->clock, out->time);
     out->is_present = !isnan(out->time) && record->kind != RECORD_ACCEPT && !log_clock_is_doubted(&s->clock);
+    out->is_partial = by_rows && record->pass.more;
+    if (old.believed.steps && !log_clock_is_doubted(&old) && s->clock.steady > old.steady) out->before = old.steady;
     TRY(ledger_learn(s->ledger, record->pass.number, err));
     s->learnt = ledger_learnt(s->ledger);
     return ST_OK;
@@ -286,7 +289,7 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
 {
     const struct settings *settings = s->settings;
     struct note note = {.says.time = NAN};
-    *out = (struct pass_time){.time = NAN};
+    *out = (struct pass_time){.time = NAN, .before = NAN};
     enum status st = trained && pass_note_is_needed(&settings->data)
                          ? read_note(&settings->data, settings->run_dir, record->pass.number, &note, err)
                          : ST_OK;

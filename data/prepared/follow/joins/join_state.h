@@ -51,6 +51,10 @@ struct pass_time {
      * not while wrong times may have misled that clock, nor for an old pass that the guard had set aside and that is
      * accepted now. */
     bool is_present;
+    /* Whether the clock is ahead of training, because the delivery that gave it its time goes on in the next pass. */
+    bool is_partial;
+    /* The clock's `steady` time before this pass. NaN if the pass has not advanced it, or if it was in doubt. */
+    double before;
     /* Whether the guard's own actions explain why the pass's time may be far from the log's clock, the time that the
      * job has reached. There are two cases. The passes before this one were set aside, and so did not advance the
      * clock. Or this is an old pass that was set aside, and is accepted only now. */
