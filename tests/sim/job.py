@@ -6,6 +6,7 @@ SIGSTOP, so that a seed tells the same story on a busy machine.
 """
 
 import contextlib
+import glob
 import json
 import os
 import re
@@ -127,7 +128,19 @@ class Job:
         return done.stdout.decode() if done.returncode == 0 else None
 
     def passes(self):
-        return json.loads(self.ask("passes", "list", "run", "--json") or '{"passes": []}')["passes"]
+        """With `is_accepted`, since an accepted pass whose model is held back is only listed as "not published"."""
+        listed = json.loads(self.ask("passes", "list", "run", "--json") or '{"passes": []}')["passes"]
+        accepted = {record["pass"] for record in self.journal("accept")}
+        return [p | {"is_accepted": p["pass"] in accepted and p["outcome"] != "rolled back"} for p in listed]
+
+    def journal(self, kind):
+        """The records of this kind, oldest first. A kill or a full disk may have cut a line off."""
+        records = []
+        for path in sorted(glob.glob("run/journal/*.jsonl", root_dir=self.root)):
+            for line in self.world.disk.read(path).splitlines():
+                with contextlib.suppress(ValueError):
+                    records.append(json.loads(line))
+        return [record for record in records if record["kind"] == kind]
 
     def versions(self):
         folder = os.path.join(self.root, "served")

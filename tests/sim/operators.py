@@ -160,7 +160,8 @@ def hot_start_from_followed_run(w, rng):
     was_free = not w.job.looks[-1].obstacles
     w.job.stop()
     passes = w.job.passes()
-    if passes and was_free and not w.obstacles:
+    # The rest of a file that the last pass has cut may wait for follow.min_rows. Deleting that file would lose it.
+    if passes and was_free and not w.obstacles and w.job.journal("pass")[-1]["files"][-1]["complete"]:
         w.disk.rename("run", "earlier")
         hot_start(w, rng, passes)
 
@@ -180,7 +181,7 @@ def hot_start_from_finished_run(w, rng):
         return
     files = [path for chunk in w.traffic.between(0, tick - 1) for path in chunk.paths]
     rows = json.loads(w.disk.read("earlier/result.json"))["rows"]
-    hot_start(w, rng, [{"pass": 1, "rows": rows, "outcome": "learnt", "files": files}])
+    hot_start(w, rng, [{"pass": 1, "rows": rows, "outcome": "learnt", "is_accepted": False, "files": files}])
 
 
 def trial(w, *arguments):

@@ -178,7 +178,7 @@ class _Judge:
                 continue
             if not any(self.e.was_reported(about_pass(p), _GUARD_KINDS) for p in passes.values()):
                 self.breach(1, "bad data unnoticed", f"no warning names a pass of {chunks[0]}, where {what}")
-            gave_in = [n for n, p in passes.items() if p["outcome"] == "accepted" and n not in self.w.accepted]
+            gave_in = [n for n, p in passes.items() if p["is_accepted"] and n not in self.w.accepted]
             if gave_in:
                 self.breach(1, "bad data accepted", f"the job has accepted pass {gave_in[0]} by itself, where {what}")
 
@@ -233,7 +233,7 @@ class _Judge:
     def is_counted(self, chunk):
         """True or False where the manual says whether a chunk counts for later rows, and otherwise None."""
         outcomes = {p["outcome"] for p in self.holders[chunk]}
-        if chunk.late or outcomes & {"accepted"} or any(p["pass"] in self.w.accepted for p in self.holders[chunk]):
+        if chunk.late or any(p["is_accepted"] or p["pass"] in self.w.accepted for p in self.holders[chunk]):
             return None
         if not outcomes and any(self.holders.get(c) for c in self.w.traffic.chunks[chunk.tick]):
             return None  # A file that is left out counts at most for the other files of its delivery.

@@ -147,6 +147,17 @@ class Rules(unittest.TestCase):
         self.change_row(counter=self.e.traces[self.row][0].counter + 1)
         self.assertEqual(self.kinds(), {"wrong counter"})
 
+    def test_only_an_accepted_pass_may_be_missing_from_later_counters(self):
+        first = self.chunk.rows[0]
+        for row in self.world.traffic.rows:
+            if row.user == first.user and row.time > self.chunk.rows[-1].time:
+                trace = self.e.traces[row.number][0]
+                self.e.traces[row.number] = [trace._replace(counter=trace.counter - 1)]
+        self.holder["outcome"] = "not published"
+        self.assertEqual(self.kinds(), {"wrong counter"})
+        self.holder["is_accepted"] = True
+        self.assertEqual(self.kinds(), set())
+
     def test_a_row_without_its_side_columns_is_found(self):
         self.change_row(edition=None)
         self.assertEqual(self.kinds(), {"broken side table"})
