@@ -133,6 +133,7 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 
 /* The rows on which the model and the served version are compared. */
 struct trial_rows {
+    const struct pass_record *pass;
     struct file_entries files;
     const struct followed_counts *counts; /* the counters' states before these rows; NULL: they start from zero */
     bool has_same_tables;                 /* both models get the same side tables */
@@ -145,14 +146,15 @@ struct trial_rows {
 static struct trial_rows rows_of_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_record *record = &p->record->pass;
-    const struct trial_rows all = {.files = record->files};
+    const struct trial_rows all = {.pass = record, .files = record->files};
     uint64_t first = 0, before = 0, within = 0;
     if (p->replayed || p->accepted || !f->settings->data.n_counters) return all;
     for (size_t i = 0; i < record->joins.n; i++)
         if (record->joins.v[i].kind == JOIN_BEGIN) first = record->joins.v[i].at;
     for (size_t i = 0; i < record->files.n; i++) *(i < first ? &before : &within) += record->files.v[i].rows;
     if (!within || within < before) return all;
-    return (struct trial_rows){.files = {record->files.v + first, record->files.n - first},
+    return (struct trial_rows){.pass = record,
+                               .files = {record->files.v + first, record->files.n - first},
                                .counts = join_state_counts(f->stage->log.joins)};
 }
 
@@ -165,7 +167,7 @@ static enum status score_pass(struct follow_run *f, const struct version_tables 
     const struct publish_request candidate = contest_candidate(f, tables);
     const struct data_cfg *joined;
     TRY(held_vectors_borrow(f, &tables->data, err));
-    TRY(join_state_tables(f->stage->log.joins, true, &joined, err));
+    TRY(join_state_tables(f->stage->log.joins, rows.pass, &joined, err));
     struct settings settings = *f->settings;
     struct source_cfg source = settings.data.train;
     struct served_comparison comparison = {.settings = &settings,
@@ -413,7 +415,7 @@ static enum status judge_on_learnt(struct follow_run *f, const struct version_ta
     size_t n_labels = 0;
     if (!e) return error_set(err, ST_NOINPUT, "the journal has no learnt pass");
     TRY(allocate_round(f, r, arena, err));
-    const struct trial_rows rows = {.files = e->record->pass.files};
+    const struct trial_rows rows = {.pass = &e->record->pass, .files = e->record->pass.files};
     TRY(score_pass(f, tables, rows, arena, r->scores, err));
     for (size_t k = 0; k < f->settings->n_tasks; k++) n_labels += r->scores[k].n;
     if (!n_labels) return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels", e->pass);

@@ -84,7 +84,7 @@ enum status early_tables_apply(struct follow_run *f, struct early_tables early, 
     const struct data_cfg *learnt;
     char folder[PATH_MAX];
     folder_in(f->settings->run_dir, folder);
-    TRY(join_state_tables(f->stage->log.joins, false, &learnt, err));
+    TRY(join_state_tables(f->stage->log.joins, NULL, &learnt, err));
     *out = (struct version_tables){.early = early, .data = *learnt};
     ARENA_ARRAY(arena, out->data.joins, learnt->n_joins + 1);
     for (size_t j = 0; out->data.joins && j < learnt->n_joins; j++) {

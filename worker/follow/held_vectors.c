@@ -184,7 +184,7 @@ enum status held_vectors_open(struct follow_run *f, struct error *err)
     f->vectors = mem_zeroed(1, bytes);
     if (!f->vectors) return mem_error(err, WHAT, bytes);
     if (!f->spec->start_ckpt || f->stage->start.builds_model || !f->run.state.step) return ST_OK;
-    TRY(join_state_tables(f->stage->log.joins, false, &learnt, err));
+    TRY(join_state_tables(f->stage->log.joins, NULL, &learnt, err));
     for (size_t j = 0; j < n_joins; j++)
         if (learnt->joins[j].source.as_listed)
             TRY(note_files(&learnt->joins[j].source.files, &f->vectors->joins[j], err));
@@ -194,7 +194,7 @@ enum status held_vectors_open(struct follow_run *f, struct error *err)
 static enum status set_learnt(struct follow_run *f, bool learns, struct error *err)
 {
     const struct data_cfg *tables;
-    TRY(join_state_tables(f->stage->log.joins, false, &tables, err));
+    TRY(join_state_tables(f->stage->log.joins, NULL, &tables, err));
     TRY(set_tables(f, tables, learns, err));
     f->vectors->is_borrowed = false;
     return ST_OK;

@@ -162,7 +162,7 @@ static enum status update_lists(struct log_state *s, struct session *session, st
 {
     const struct data_cfg *data;
     struct buffer files = {0};
-    TRY(join_state_tables(s->joins, false, &data, err));
+    TRY(join_state_tables(s->joins, NULL, &data, err));
     for (size_t j = 0; j < data->n_joins; j++)
         if (data->joins[j].source.items.given) buffer_printf(&files, "%s\n", data->joins[j].source.files.v[0]);
     if (files.failed) return mem_error(err, "statistics of lists", files.n);

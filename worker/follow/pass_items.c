@@ -27,7 +27,7 @@ static enum status find_tables(struct follow_run *f, const struct follow_pass *p
                                bool *is_due, struct error *err)
 {
     struct buffer files = {0}, *before = &f->stage->log.joined_files;
-    TRY(join_state_tables(f->stage->log.joins, false, data, err));
+    TRY(join_state_tables(f->stage->log.joins, NULL, data, err));
     for (size_t j = 0; j < (*data)->n_joins; j++) {
         const struct join_cfg *join = &(*data)->joins[j];
         for (size_t i = 0; !join->events.given && i < join->source.files.n; i++)

@@ -317,11 +317,13 @@ void join_state_cover(struct join_state *s, uint64_t pass)
     s->covered = pass;
 }
 
-enum status join_state_tables(struct join_state *s, bool events, const struct data_cfg **out, struct error *err)
+enum status join_state_tables(struct join_state *s, const struct pass_record *labelled, const struct data_cfg **out,
+                              struct error *err)
 {
+    const bool events = labelled != NULL;
     arena_close(&s->arenas[events]);
     *out = &s->data[events];
-    return ledger_data(s->ledger, s->settings, s->learnt, events, &s->arenas[events], &s->data[events], err);
+    return ledger_data(s->ledger, s->settings, s->learnt, labelled, &s->arenas[events], &s->data[events], err);
 }
 
 /* ---- for the joiner ---- */

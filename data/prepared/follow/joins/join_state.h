@@ -72,9 +72,9 @@ enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that older copies of side tables and events can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
 /* Gives the data settings, with their joins pointing to the versions of the side tables that the newest trained pass
- * has used. With `events`, the event logs point to the files that the last pass was joined with. Valid until the
- * next such call. */
-enum status join_state_tables(struct join_state *s, bool events, const struct data_cfg **out,
+ * has used. Unless `labelled` is NULL, the event logs point to the files that label that pass's rows. Valid until
+ * the next such call. */
+enum status join_state_tables(struct join_state *s, const struct pass_record *labelled, const struct data_cfg **out,
                               struct error *err) MUST_USE;
 
 /* ---- for the joiner ---- */

@@ -180,7 +180,7 @@ enum status joiner_columns(struct joiner *j, const struct source_cfg *source, st
     struct arena arena = {0};
     struct data_cfg data;
     enum status st = joiner_update_sides(j, false, err);
-    if (st == ST_OK) st = ledger_data(j->ledger, j->spec.settings, UINT64_MAX, false, &arena, &data, err);
+    if (st == ST_OK) st = ledger_data(j->ledger, j->spec.settings, UINT64_MAX, NULL, &arena, &data, err);
     for (size_t i = 0; st == ST_OK && !j->record && i < data.n_joins; i++)
         if (j->joins[i].log) st = name_sample(j, i, &data.joins[i], &arena, err);
     if (!j->record) j->spec.set_awaited(j->spec.arg, NULL);

@@ -95,7 +95,7 @@ enum status joiner_update_sides(struct joiner *j, bool may_change, struct error 
     if (j->data_is_current) return ST_OK;
     joiner_close_scans(j);
     arena_close(&j->data_arena);
-    TRY(ledger_data(j->ledger, s, UINT64_MAX, false, &j->data_arena, &j->data, err));
+    TRY(ledger_data(j->ledger, s, UINT64_MAX, NULL, &j->data_arena, &j->data, err));
     j->data_is_current = true;
     j->version++;
     return ST_OK;

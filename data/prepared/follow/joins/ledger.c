@@ -15,6 +15,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "data/prepared/follow/joins/copies.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/join/stretches.h"
@@ -360,6 +361,13 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
 
 /* ---- copies ---- */
 
+static void set_source(struct join_cfg *join, struct list_cfg files)
+{
+    join->source.files = files;
+    join->source.as_listed = true;
+    join->kept = NULL;
+}
+
 /* Appends the copied files of a side table or event log to `files`, and makes these the source of the join. Does
  * nothing if the run directory lacks the copy. */
 static void name_copy(struct join_cfg *join, const char *run_dir, struct copy copy, struct list_cfg *files,
@@ -367,13 +375,44 @@ static void name_copy(struct join_cfg *join, const char *run_dir, struct copy co
 {
     if (!copies_exist(run_dir, copy)) return;
     copies_list(run_dir, copy, arena, files);
-    join->source.files = *files;
-    join->source.as_listed = true;
-    join->kept = NULL;
+    set_source(join, *files);
 }
 
-enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
-                        struct arena *arena, struct data_cfg *out, struct error *err)
+/* Whether an event file has events for a pass's rows. A delivery that began in an earlier pass has no change in the
+ * record, so the rows' own times count too. The margin of a timeout keeps the last rows clear of the files' end. */
+static bool labels_pass(const struct event_batch *b, const struct join_cfg *join, const struct pass_record *pass)
+{
+    const struct events_cfg *e = &join->events;
+    const struct join_id id = ledger_id(join);
+    for (size_t i = 0; i < pass->joins.n; i++) {
+        const struct join_change *c = &pass->joins.v[i];
+        if (c->kind != JOIN_EVENTS || strcmp(c->events.id, id.text) != 0) continue;
+        if (stretches_overlap(b->stretches, (struct time_span){c->events.from, c->events.until + e->timeout}))
+            return true;
+    }
+    const struct time_span window = {pass->earliest - e->early - e->timeout, pass->latest + e->wait + e->timeout};
+    return stretches_overlap(b->stretches, window);
+}
+
+/* Does as name_copy(), with the original of an event file. Does nothing if that has changed or is gone. */
+static void name_original(struct join_cfg *join, const struct file_entry *file, struct list_cfg *files,
+                          struct arena *arena)
+{
+    char pattern[2 * PATH_MAX];
+    const struct log_file f = log_file_of_entry(file);
+    if (log_file_check(&f, NULL) != ST_OK) return;
+    const char **v = arena_take(arena, files->n + 1, sizeof *v);
+    if (!v) return;
+    if (files->n) memcpy(v, files->v, files->n * sizeof *v);
+    log_file_pattern(f.path, pattern);
+    v[files->n++] = arena_strdup(arena, pattern);
+    files->v = v;
+    set_source(join, *files);
+}
+
+enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass,
+                        const struct pass_record *labelled, struct arena *arena, struct data_cfg *out,
+                        struct error *err)
 {
     *out = settings->data;
     ARENA_ARRAY(arena, out->joins, out->n_joins + 1);
@@ -382,10 +421,15 @@ enum status ledger_data(const struct ledger *l, const struct settings *settings,
         struct list_cfg files = {.at = settings->data.joins[j].source.files.at};
         *join = settings->data.joins[j];
         const struct side_version *version = ledger_side(l, join, pass);
-        const struct ledger_log *log = events ? ledger_events(l, join) : NULL;
+        const struct ledger_log *log = labelled ? ledger_events(l, join) : NULL;
         if (version) name_copy(join, settings->run_dir, COPY_OF(version), &files, arena);
-        for (size_t i = 0; log && i < log->batches.n; i++)
-            name_copy(join, settings->run_dir, COPY_OF_EVENTS(&log->batches.v[i]), &files, arena);
+        for (size_t i = 0; log && i < log->batches.n; i++) {
+            const struct event_batch *b = &log->batches.v[i];
+            if (b->hash)
+                name_copy(join, settings->run_dir, COPY_OF_EVENTS(b), &files, arena);
+            else if (labels_pass(b, join, labelled))
+                name_original(join, &b->file, &files, arena);
+        }
     }
     return arena_status(arena, "side tables", err);
 }

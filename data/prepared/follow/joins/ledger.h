@@ -64,9 +64,11 @@ struct delivery_files ledger_delivery(const struct ledger *l);
 
 /* Copies the data settings to `out`, changed so that the joins read what this pass was joined with. Each side
  * table's files are replaced by the run directory's copy of the version that the pass used, if that copy exists.
- * With `events`, each event log's files are replaced by the copies of those that are loaded in memory. */
-enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass, bool events,
-                        struct arena *arena, struct data_cfg *out, struct error *err) MUST_USE;
+ * Unless `labelled` is NULL, each event log's files are replaced by those that label the rows of that pass: the
+ * copies of the files in memory, and the originals of those that have left it, if they are unchanged. */
+enum status ledger_data(const struct ledger *l, const struct settings *settings, uint64_t pass,
+                        const struct pass_record *labelled, struct arena *arena, struct data_cfg *out,
+                        struct error *err) MUST_USE;
 
 /* Returns ST_NOINPUT if a side table or an event file that the pass's record adds can no longer be read. */
 enum status ledger_check_record(const char *run_dir, const struct pass_record *record, struct error *err) MUST_USE;
