@@ -4,6 +4,9 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from differences import Difference
+from outcomes import PUBLISHED
+
 RELEASE = "0.16.0"
 
 
@@ -79,5 +82,171 @@ def task_of(record, fact):
 
 # ---- the causes of the differences from RELEASE
 
-INTENDED = []
-PRICES = []
+NIGHTS = r"\w+ night|night \d+"
+TRAININGS = rf"train|pause|resume|hot start|rerun|python run|fit|fit on|{NIGHTS}"
+ALL_BUT_FAILURES = r"[^:]*: (?!exit code|raises|processor seconds).*"
+COMPARED = r"retrain: result\.comparison\.(new_)?tasks\.[^.]+\.(same_tables\.|late_labels\.)?"
+FIGURES = (rf"[^:]*: (scores\..*|true AUC\..*|result\.(test\.)?(eval|task_statistics|calibration|old_tasks)\..*)|"
+           rf"{COMPARED}(new|standard_error)")
+WEAK = r"is no better than that of a constant prediction"
+OWN_CLIP = r"feature \S+ gives inputs (?:up|down) to (?P<limit>\S+), but only (?:up|down) to (?P=limit) in training"
+UNLABELLED = r"rows get no labels from the event log"
+
+
+def log_of(record):
+    return "\n".join(record.transcript)
+
+
+def largest(pattern, text):
+    """The largest number that the pattern's group finds, or 0."""
+    return max(map(int, re.findall(pattern, text)), default=0)
+
+
+def has_other_numbers(old, new, fact):
+    """The other release has the same message, except for its digits."""
+    return reworded("", "", "", r"\d").applies(old, new, fact)
+
+
+def same_weights(old, new):
+    """A digest leaves out the factors and the calibration."""
+    digests = matching(new.facts, r".*: digest")
+    return digests and all(old.facts.get(name) == new.facts[name] for name in digests)
+
+
+def has_row_weight(record):
+    return matching(record.settings, r"tasks\.[^.]+\.row_weight")
+
+
+def prepares_again(old, new, fact):
+    has_cause = has_row_weight(new) or matching(new.settings, r"data\.joins\.\d+\.events\.wait")
+    return has_cause and new.facts[fact] < old.facts[fact] + 0.4
+
+
+def is_linear(old, new, _):
+    keys = r"(tables\.\w+|model\.wide)\.optimizer\.(adagrad|ftrl)\.(lr|beta|initial_accumulator)"
+    return new.settings.get("model.type") in ("lr", "fm") and changed(keys)(old, new)
+
+
+def is_calibrated(old, new, _):
+    return same_weights(old, new) and matching(new.settings, r"calibration\..*")
+
+
+def weighs_rows_for_factor(old, new, fact):
+    """Sampled negatives give rows unequal weights too. Both releases estimate the same factor, so the scores stay close."""
+    if not same_weights(old, new) or not (has_row_weight(new) or new.settings.get("data.negatives.keep", 1) < 1):
+        return False
+    if WEAK in fact:
+        return has_other_numbers(old, new, fact)
+    return Difference(fact, old.facts.get(fact), new.facts.get(fact)).size < (0.02 if ": scores." in fact else 0.05)
+
+
+def drafts_from_weighted_labels(old, new, _):
+    """Bagging gives a third of the rows the weight 0. The other labels may be too few for validation rows."""
+    return "data.valid.fraction" in old.settings.keys() - new.settings.keys()
+
+
+def blames_no_clip(old, new, fact):
+    """The release names a number whose inputs end where they did in training, and the same warning no longer does."""
+    start = fact[:fact.index("): ")]
+    before, after = ([name for name in record.facts if name.startswith(start)] for record in (old, new))
+    return before and after and all(re.search(OWN_CLIP, name) for name in before) and not says(new, OWN_CLIP)
+
+
+def splits_warning(old, new, _):
+    """The release has one warning for all rows without labels, which counts no fewer than either of the new ones."""
+    before, after = (largest(rf"(\d+) {UNLABELLED}", log_of(record)) for record in (old, new))
+    return before >= max(after, 1)
+
+
+def unlabelled(record, reason=""):
+    """The number of training rows in an event log's warning."""
+    return largest(rf"(\d+) {UNLABELLED} \S+, because {reason}", log_of(record).partition("testing the new model")[0])
+
+
+def unlabels_first_rows(old, new, fact):
+    """A season has about 17 rows within the `wait` before its event log."""
+    if ": says " in fact and UNLABELLED not in fact and not has_other_numbers(old, new, fact):
+        return False
+    early, others = unlabelled(new, "it begins later"), unlabelled(new, "it has no events")
+    return early and 0 < early + others - unlabelled(old) < 50
+
+
+def repeats_first_day(old, new, fact):
+    """The last row without a label moves a little from night to night, which may count as a changed label."""
+    return unlabels_first_rows(old, new, fact) and "labels of task like have changed" in log_of(new)
+
+
+def relearns_other_unit(old, new, fact):
+    """The release learns these labels again too, but does not say so."""
+    is_repeated = old.facts.get("retrain: decisions.rows.labels.watch", 0) >= largest(r"it learns (\d+)", fact)
+    return "other-unit" in new.drawn.get("story", "") and is_repeated and fact not in old.facts
+
+
+def leaves_out_covered_rows(old, new, fact):
+    """The pairs fall by as many rows as the log says, or by fewer if some of these had no label."""
+    pairs = fact.rpartition(".")[0] + ".pairs"
+    return 0 < old.facts.get(pairs, 0) - new.facts.get(pairs, 0) <= largest(r"the losses leave out (\d+) of", log_of(new))
+
+
+def measures_other_rows(old, new, _):
+    return "no metrics are printed" in log_of(old) and "the metrics leave out" in log_of(new)
+
+
+def doubts_by_own_scores(old, new, fact):
+    """The same tasks are doubted, but only where --count-test needs it."""
+    return fact in old.facts and (fact in new.facts) == ("count-test" in new.drawn.get("story", ""))
+
+
+def abstains(_, new, fact):
+    return new.facts.get(fact) == "equal labels" and says(new, rf"task {task_of(new, fact)}: all \d+ labels are [01]")
+
+
+def only_equal_labels_refused(old, new, _):
+    """Each task for which the release refuses the night has equal test labels, and another task passes it now."""
+    verdicts = matching(old.facts, rf"{COMPARED}verdict")
+    against = [name for name in verdicts if old.facts[name] == "worse"]
+    return (against and all(abstains(old, new, name) for name in against) and "ok" in map(new.facts.get, verdicts)
+            and new.is_published and not old.is_published)
+
+
+def serves_inverted_clicks(old, new, name):
+    return "inverted-clicks" in new.drawn.get("story", "") and only_equal_labels_refused(old, new, name)
+
+
+INTENDED = [
+    Intended("Cached rows with a row_weight or an event log are prepared again once.", "pause|hot start|rerun",
+             "train: processor seconds", prepares_again),
+    Intended("The default optimisers of lr and fm follow the batch and the rows' ids.", "train|pause|rerun", ALL_BUT_FAILURES, is_linear),
+    Intended("A calibrated training measures factors, so its scores before the calibration have them.", TRAININGS,
+             r"[^:]*: result\.calibrated\.tasks\.[^.]+\.before\..*", is_calibrated),
+    Intended("The factors sample and count rows by their weights.", TRAININGS, rf"{FIGURES}|.*: says .*{WEAK}.*", weighs_rows_for_factor),
+    Intended("A draft does not count labels with the weight 0.", "fit on", r"bagging: scores\..*", drafts_from_weighted_labels),
+    Intended("A number that reaches its own clip is not blamed for a weak task.", ".*", rf".*: says .*{WEAK} \(.*\): .*", blames_no_clip),
+    Intended("Rows from before an event log began have a warning of their own, and only if they are many.", NIGHTS,
+             rf"retrain: says \d+ {UNLABELLED} .*", splits_warning),
+    Intended("Rows from just before an event log began get no label, so the model learns other labels.", NIGHTS,
+             rf"{FIGURES}|retrain: (says .*|digest|result\.test\.health\..*|"
+             r"decisions\.(rows\.(labels|scores|skipped_by)\.like|tasks\.watch\.(weight|boost)))", unlabels_first_rows),
+    Intended("These labels can decide whether a hot start learns their day again.", NIGHTS,
+             r"retrain: (checkpoints|decisions\.(train\.steps|rows\.(new|skipped|trained|masked\.\w+)))", repeats_first_day),
+    Intended("A hot start warns if it learns old rows again because their labels have changed.", NIGHTS,
+             r"retrain: says hot start: labels of task watch have changed, so it learns \d+ .*", relearns_other_unit),
+    Intended("A comparison leaves out the rows that a version's counters cover.", NIGHTS,
+             rf"{COMPARED}(pairs|new|served|standard_error)", leaves_out_covered_rows),
+    Intended("predict prints metrics although a bundle's counters cover a few rows.", NIGHTS,
+             r"predict: scores(\.\d+ rows scored: .*)?", measures_other_rows),
+    reworded("The advice for a bundle from a hot start no longer names --with-counters.", "export|hot start",
+             r"eval: says the bundle is from a hot start, .*", r"(?<=use the run instead, or ).*"),
+    Intended("Labels are doubted by the run's own scores.", NIGHTS, r"retrain: result\.comparison\.doubted_labels\..*", doubts_by_own_scores),
+    Intended("A task whose test labels are all equal has a verdict of its own.", NIGHTS, rf"{COMPARED}verdict", abstains),
+    Intended("Such a task no longer keeps a night from being published.", NIGHTS,
+             r"retrain: (exit code|published versions|result\.(outcome|version|comparison\.worse)|says .*(is worse than the served model|"
+             r"the run stays a hot start|was not published either|--count-test does not add these rows).*)|"
+             r"(predict|recommend): (scores\.|true AUC\.|says --data: \d+% of the rows get no values).*", only_equal_labels_refused),
+]
+PRICES = [
+    Price("A night whose test has lost all positive labels of a task is published, if the other tasks pass.", NIGHTS, PUBLISHED,
+          only_equal_labels_refused),
+    Price("Nothing then stops a model that has learnt broken labels of that task.", NIGHTS, r"predict: true AUC\.click",
+          serves_inverted_clicks, 0.12),
+]

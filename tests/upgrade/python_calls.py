@@ -90,6 +90,15 @@ def fit(t, dice, mtps):
         Path("model.pickle").write_bytes(pickle.dumps((model, t.record.drawn)))
 
 
+def bagged(t, model, X, y):
+    """Fits an ensemble of one estimator, and notes the settings that it has drafted."""
+    bagging = BaggingClassifier(model.set_params(join=()), 1, random_state=0).fit(X, y)
+    Path("bagged").mkdir()
+    bagging.estimators_[0].config_.save("bagged/config.yaml")
+    t.record.note_settings("bagged")
+    return bagging
+
+
 @in_python
 def fit_on(t, dice, _):
     """A later script loads the estimator, and trains it further or gives it to a tool of scikit-learn."""
@@ -102,7 +111,7 @@ def fit_on(t, dice, _):
         "partial_fit": lambda: model.partial_fit(X, y).predict_proba(X[:60]),
         "add_task": lambda: model.add_task(X, rows["share"]).predict_proba(X[:60]),
         "cross_val_score": lambda: cross_val_score(model, X, rows["click"], cv=2, error_score="raise"),
-        "bagging": lambda: BaggingClassifier(model.set_params(join=()), 1, random_state=0).fit(numbers, rows["click"]).predict_proba(numbers[:60]),
+        "bagging": lambda: bagged(t, model, numbers, rows["click"]).predict_proba(numbers[:60]),
     }
     use = dice.choice(list(uses))
     t.record.drawn.update(drawn)
