@@ -1,5 +1,6 @@
 #include "cli/config/row_ids.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -9,7 +10,8 @@
 
 enum {
     MOST_ROWS = 2000,
-    COUNTER_IDS = 25 /* the assumed length of a counter's list, which the files do not have */
+    MOST_PER_ID = 1000000, /* keeps the count within the range of an integer */
+    COUNTER_IDS = 25       /* the assumed length of a counter's list, which the files do not have */
 };
 
 struct tally {
@@ -25,6 +27,16 @@ struct tally {
     struct arena arena;
 };
 
+/* An id's first step has the same size whatever its weight, but moves the logit by that weight. So a heavy id adds as
+ * much variance as its squared weight in plain ids. */
+static double count_keys(const struct feature_keys *keys)
+{
+    if (!keys->weights) return (double)keys->n;
+    double n = 0;
+    for (size_t i = 0; i < keys->n; i++) n += fmin(fmax(1, pow((double)keys->weights[i], 2)), MOST_PER_ID);
+    return n;
+}
+
 static enum status count_row(void *tally, const struct raw_row *row, UNUSED struct error *err)
 {
     struct tally *t = tally;
@@ -32,7 +44,7 @@ static enum status count_row(void *tally, const struct raw_row *row, UNUSED stru
     for (size_t i = 0; i < t->n_names; i++) t->fields[t->column[i]] = row->fields[i];
     for (size_t f = 0; f < t->schema->n_features; f++)
         if (t->is_sampled[f] && feature_ids(t->schema, f, t->fields, t->scratch, &t->keys, &bad_row) == ST_OK)
-            t->in_lists += (double)t->keys.n;
+            t->in_lists += count_keys(&t->keys);
     return ST_OK;
 }
 

@@ -38,6 +38,19 @@ awk -F, 'NR <= 200 { list = $1; for (i = 2; i <= 8; i++) list = list "|" i $2; p
 echo '{data: {train: lists.csv}, features: [{name: tags, split: "|"}], tasks: [like], model: lr}' >job.yaml
 train list
 same "  and a list as its mean length" 0.3 "$(rate list)"
+with_counts() { # FILE: adds three tags that say nothing, with counts from 1 to 5 as their weights
+    awk 'BEGIN { srand(5) } { tags = ""; for (i = 0; i < 3; i++) tags = tags sprintf("|t%d:%d", 15 * i + rand() * 15, 1 + rand() * 5)
+        print $0 "," (NR > 1 ? substr(tags, 2) : "tags") }' "$1" >"counts_$1"
+}
+with_counts new.csv && with_counts test.csv
+echo '{data: {train: counts_new.csv, eval: counts_test.csv}, tasks: [like],
+    features: [user, item, {name: tags, split: "|", weight_split: ":"}]}' >job.yaml
+constant=$(awk -F, 'NR > 1 { sum += $4 } END { p = sum / (NR - 1); print -p * log(p) - (1 - p) * log(1 - p) }' test.csv)
+declare -A most=([lr]=1.03 [fm]=1.1) # the embeddings of fm overfit so few rows anyway
+for model in lr fm; do
+    train counts_$model --set model=$model
+    check "  is not thrown off by the weights of a list" jq -e ".eval.like.logloss < ${most[$model]} * $constant" counts_$model/result.json
+done
 
 # ---- a small log gets a small batch
 rare() { # SEED ROWS FIRST_ITEM
