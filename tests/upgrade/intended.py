@@ -164,11 +164,14 @@ def unlabelled(record, reason=""):
 
 
 def unlabels_first_rows(old, new, fact):
-    """A season has about 17 rows within the `wait` before its event log."""
+    """A season has about 17 rows within the `wait` before its event log. Without a warning, only the labelled share shows them."""
     if ": says " in fact and UNLABELLED not in fact and not has_other_numbers(old, new, fact):
         return False
     early, others = unlabelled(new, "it begins later"), unlabelled(new, "it has no events")
-    return early and 0 < early + others - unlabelled(old) < 50
+    if early:
+        return 0 < early + others - unlabelled(old) < 50
+    shares = [re.search(r"labelled share.* like ([\d.]+)%", log_of(record)) for record in (old, new)]
+    return unlabelled(old) > others and all(shares) and 0 < float(shares[0][1]) - float(shares[1][1]) < 0.7
 
 
 def repeats_first_day(old, new, fact):
@@ -178,7 +181,7 @@ def repeats_first_day(old, new, fact):
 
 def relearns_other_unit(old, new, fact):
     """The release learns these labels again too, but does not say so."""
-    is_repeated = old.facts.get("retrain: decisions.rows.labels.watch", 0) >= largest(r"it learns (\d+)", fact)
+    is_repeated = old.facts.get("retrain: decisions.rows.skipped_by.watch", 0) < 10  # placeholders are always skipped
     return "other-unit" in new.drawn.get("story", "") and is_repeated and fact not in old.facts
 
 
@@ -232,7 +235,7 @@ INTENDED = [
     Intended("A hot start warns if it learns old rows again because their labels have changed.", NIGHTS,
              r"retrain: says hot start: labels of task watch have changed, so it learns \d+ .*", relearns_other_unit),
     Intended("A comparison leaves out the rows that a version's counters cover.", NIGHTS,
-             rf"{COMPARED}(pairs|new|served|standard_error)", leaves_out_covered_rows),
+             rf"{COMPARED}(pairs|new|served|constant|standard_error)", leaves_out_covered_rows),
     Intended("predict prints metrics although a bundle's counters cover a few rows.", NIGHTS,
              r"predict: scores(\.\d+ rows scored: .*)?", measures_other_rows),
     reworded("The advice for a bundle from a hot start no longer names --with-counters.", "export|hot start",
