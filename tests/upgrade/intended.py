@@ -216,6 +216,14 @@ def serves_inverted_clicks(old, new, name):
     return "inverted-clicks" in new.drawn.get("story", "") and only_equal_labels_refused(old, new, name)
 
 
+def keeps_inverted_clicks(old, new, _):
+    """The next night trains on the lost clicks. Both programs refuse it, and only the new one has a version from the night before."""
+    story, versions = new.drawn.get("story", ""), "retrain: published versions"
+    inverted, lost = (largest(rf"{kind}-clicks@(\d+)", story) for kind in ("inverted", "lost"))
+    is_refused = not (new.has_sound_input or old.is_published or new.is_published)
+    return inverted and lost == inverted + 1 and is_refused and len(new.facts.get(versions, "")) > len(old.facts.get(versions, ""))
+
+
 INTENDED = [
     Intended("Cached rows with a row_weight or an event log are prepared again once.", "pause|hot start|rerun",
              "train: processor seconds", prepares_again),
@@ -252,4 +260,5 @@ PRICES = [
           only_equal_labels_refused),
     Price("Nothing then stops a model that has learnt broken labels of that task.", NIGHTS, r"predict: true AUC\.click",
           serves_inverted_clicks, 0.12),
+    Price("That model is served until a night has sound input.", NIGHTS, r"predict: true AUC\.click", keeps_inverted_clicks, 0.12),
 ]
