@@ -101,6 +101,21 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
                pass, whose);
 }
 
+/* Adds a pass that ends a delivery to the timeline, and returns what timeline_add() does. After a gap in the log, the
+ * steps before the pass get a mark of their own. The next jump may take the pass's mark back, and a log whose jumps
+ * follow each other would otherwise never age. */
+static double date_delivery(struct log_state *s, struct range steps)
+{
+    struct timeline *t = s->timeline;
+    const struct log_clock *clock = join_state_clock(s->joins);
+    bool by_rows = s->saved_clock.by_rows;
+    bool follows_gap = t->n ? clock->steady - t->marks[t->n - 1].time > log_clock_reach(clock) : steps.first > 0;
+    if (!by_rows || !follows_gap) return timeline_add(t, steps.end, clock->steady, by_rows);
+    double before = timeline_add(t, steps.first, nextafter(clock->steady, -INFINITY), by_rows);
+    timeline_add(t, steps.end, clock->steady, by_rows);
+    return before;
+}
+
 /* Adds the current pass to the timeline, and returns what timeline_add() does. Steps that get no time here get the
  * next one that is added. That holds for a pass whose clock cannot be trusted, as after wrong timestamps. */
 static double date_steps(struct log_state *s, struct range steps)
@@ -113,7 +128,7 @@ static double date_steps(struct log_state *s, struct range steps)
     /* The rest of a delivery may bring ids back, so its time must not count yet. That of the earlier deliveries is
      * added instead, since it may be that no pass ends where a delivery does. */
     if (t->is_partial) return timeline_add(s->timeline, steps.first, t->before, by_rows);
-    return timeline_add(s->timeline, steps.end, join_state_clock(s->joins)->steady, by_rows);
+    return date_delivery(s, steps);
 }
 
 enum status log_state_evict(struct log_state *s, const struct session *session, struct client *client,

@@ -121,6 +121,14 @@ one_file 3 4 5 720
 go_on "a delivery that ends after a pause" "${unjoined[@]}"
 same "  keeps its new ids when the clock jumps" "3 4 5 $(list 720 728)" "$(kept)"
 
+# The clock jumps with the last delivery of each day.
+for pass_rows in 100 60; do
+    begin "evenings-$pass_rows"
+    log_of rows {0..3} {24..27} {48..51} {72..75}
+    go_on "a log of four hours a day, in passes of $pass_rows rows" "${unjoined[@]}" --set follow.pass_rows=$pass_rows
+    same "  evicts the earlier days, but for the last pass" "$(list 72 75)" "$(kept | sed 's/^51 //')"
+done
+
 # The ids of the hours 0 to 3 return after 18 hours, which is within the period.
 begin cut
 log_of rows 0 1 2 3
