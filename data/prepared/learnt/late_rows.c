@@ -296,6 +296,11 @@ void selection_skip_expired(const struct row_selection *j, size_t task, double e
     }
 }
 
+static bool is_grown_end(const struct group *g)
+{
+    return g->ends_file && n_gained(g) > 0;
+}
+
 /* Sets `is_spared` for the learnt time spans in which only a few rows have changed. Training skips these spans, even
  * their late rows, because learning the other rows again would overfit.
  *
@@ -303,21 +308,24 @@ void selection_skip_expired(const struct row_selection *j, size_t task, double e
  * repeating them does little harm. The other is that their late rows are many compared with the new rows, as when
  * times are dates and the last learnt day was not over yet.
  *
- * Nor is the last learnt chunk of a file skipped if it has gained rows, because that is where a log grows. */
+ * The last learnt chunks of files that have gained rows are weighed on their own, because that is where a log grows. */
 static void spare_slots(const struct row_selection *j, struct group *groups, size_t n)
 {
-    double n_fresh = 0, n_late = 0, n_again = 0;
+    enum { HARMLESS_ROWS = 128 }; /* a few chunks of the smallest size */
+    double n_fresh = 0, n_late = 0, n_again = 0, n_at_ends = 0;
     for (const struct group *g = groups; g < groups + n; g++) {
         if (differs_little(j, g)) {
             n_again += (double)g->n_offered;
             n_late += fmax(n_gained(g), 0);
+            if (is_grown_end(g)) n_at_ends += (double)g->n_offered;
         } else if (g->is_fresh && !selection_proven_by(j, g, 0)) {
             n_fresh += (double)g->n_offered;
         }
     }
     if (n_again <= FEW * n_fresh || 2 * n_late > n_fresh) return;
+    const bool learns_ends = n_at_ends <= fmax(FEW * n_fresh, HARMLESS_ROWS);
     for (struct group *g = groups; g < groups + n; g++)
-        g->is_spared = differs_little(j, g) && !(g->ends_file && n_gained(g) > 0);
+        g->is_spared = differs_little(j, g) && !(learns_ends && is_grown_end(g));
 }
 
 /* Whether task k - 1 would be biased by learning the rows that arrived late, without the other rows of their days or

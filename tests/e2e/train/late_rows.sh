@@ -117,6 +117,18 @@ masks click watch
 resumes rolled
 log 4000 100000 >log/export.csv
 trains 76000 76500 "  or grows so much that its chunks are joined" rolled
+
+shards() { # [AWK]: 100 files of 200 rows, and a further row in each for every call of late()
+    log 0 20000 "user = \"u\" n; ${1:-}" |
+        awk -F, 'NR == 1 { header = $0; next } { file = "log/" int(n / 200) ".csv"; n += $2 != "late" }
+            file != last { close(last); print header >file; last = file } { print >file }'
+}
+rm log/*
+shards
+train "many small files without times" sharded
+shards 'if (n % 200 == 197) late(0)'
+log 20000 21000 'user = "u" n' >log/new.csv
+trains 1000 2500 "  do not all repeat their ends for a late row in each" sharded
 way=()
 
 # ---- Release 0.7.0 trained `first` on first.csv. export.csv lacks some of those rows, and has 200 more.
