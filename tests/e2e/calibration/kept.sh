@@ -41,6 +41,8 @@ hot unfitted "${keyed[@]}" --from old --data new.csv
 check "  where a task that learns is warned" grep -q 'calibration/click.*data.valid' "$err"
 expect_error 64 'calibration needs data.valid' "  and an uncalibrated source is refused" \
     "$MTPS" train "${keyed[@]}" --from raw --run-dir none
+expect_exit 0 "  but not for a followed job, also in a dry run" \
+    "$MTPS" train "${keyed[@]}" --set hot_start.from=raw --run-dir followed --follow --dry-run
 run "$MTPS" export file -o bundle
 same "a bundle without the key has the same scores" "$(scored --ckpt file eval.csv | checksum)" "$(scored --bundle bundle eval.csv | checksum)"
 hot again --from added --add-task 'dear=weight > 1' --data valid.csv --set 'hot_start.lr_scale={"*": 0}'

@@ -13,7 +13,8 @@
 /* Whether the run asks for a calibration, and has no rows to fit one on. */
 static bool lacks_rows(const struct session *s)
 {
-    return s->spec.settings->calibration.given && !s->spec.settings->data.valid.given && !session_follows(s);
+    const struct settings *now = s->spec.settings;
+    return now->calibration.given && !now->data.valid.given && !now->follow.enabled;
 }
 
 /* ---- from the source ---- */
