@@ -170,6 +170,7 @@ enum status row_report_changed_labels(struct row_comparison *c, const struct lea
     }
     const uint64_t n_known = c->partial.n_skipped_labels[task], n_new = c->partial.n_labelled[task];
     const char *what = s->tasks[task].row_weight.text ? "labels or weights" : "labels";
+    if (c->partial.n_spared) what = "rows or labels"; /* late rows among the old ones can look like changed labels */
     if (2 * n_again > n_known && n_again > 2 * n_new)
         row_notes_add(s, notes,
                       "%s of task %s have changed, so it learns %" PRIu64 " of the %" PRIu64

@@ -129,6 +129,14 @@ train "many small files without times" sharded
 shards 'if (n % 200 == 197) late(0)'
 log 20000 21000 'user = "u" n' >log/new.csv
 trains 1000 2500 "  do not all repeat their ends for a late row in each" sharded
+
+rm log/*
+log 0 24000 'user = "u" n' >log/export.csv
+train "an export without times" whole
+log 0 24000 'user = "u" n; if (n % 200 == 7) late(0)' >log/export.csv
+log 24000 28000 'user = "u" n' >log/new.csv
+train "  gains late rows" next "$(from whole)"
+check "  which are not called changed labels" grep -q 'hot start: rows or labels of task .* have changed' "$err"
 way=()
 
 # ---- Release 0.7.0 trained `first` on first.csv. export.csv lacks some of those rows, and has 200 more.
