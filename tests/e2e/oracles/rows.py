@@ -35,7 +35,8 @@ def compare_head(config, truth):
     numbers = [int(row["features"]["rid"]) for row in rows]
     same("the rows that are read", numbers, np.flatnonzero(truth["is_read"]))
     for name in config["tasks"]:
-        same(f"label {name}", [row["tasks"][name] for row in rows], [truth[f"label {name}"][i] for i in numbers], *VALUE_TOLERANCE)
+        labels = [None if truth[f"weight {name}"][i] == 0 else truth[f"label {name}"][i] for i in numbers]
+        same(f"label {name}", [row["tasks"][name] for row in rows], labels, *VALUE_TOLERANCE)
     for feature in config["features"]:
         name = feature["name"]
         got, want = [row["features"][name] for row in rows], [truth[f"feature {name}"][i] for i in numbers]
