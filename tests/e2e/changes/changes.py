@@ -88,7 +88,7 @@ hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": N
     {"tasks.like.row_weight": "price"} | ADAGRAD, **OTHER_WEIGHT)
 hot("list loss added", CARRIED, "", {"tasks.click.list_weight": 2} | LISTS, MODE_ALL | ADAGRAD, relearns=True,
     **OTHER_WEIGHT)
-hot("list loss removed", RESET, "optimiser/sparse", {"tasks.click.list_weight": 0},
+hot("list loss removed", RESET, "optimiser/sparse", {"tasks.click.list_weight": 0} | DROWNED,
     {"tasks.click.list_weight": 50} | LISTS | ADAGRAD, **OTHER_WEIGHT)
 hot("larger batch", CONVERTED, "optimiser/sparse", {"train.batch_size": 128}, {"train.batch_size": 16} | ADAGRAD,
     **GRADIENTS)
