@@ -229,11 +229,15 @@ static struct finding check_leak(const struct reading *r, const struct series *h
         double late = series_range(history, 3 * older / 4, older).mean;
         if (early < 0.01 || 1 - late < 0.9 * (1 - early)) return f;
     }
+    /* The highest value of small passes is partly chance, so `level` takes one standard error off each value. */
+    double rows = 0, level = range.mean;
+    for (const struct point *p = history->points + first_alike; p < history->points + older; p++) {
+        rows += (double)p->n;
+        level = fmax(level, (double)p->value - sqrt(1 / (double)p->n));
+    }
+    /* A value within four standard errors of that level may be noise. */
+    if ((double)r->point.value - level < 4 * sqrt(1 / (double)r->point.n + 1 / rows)) return f;
     double rise = (double)r->point.value - range.high;
-    double rows = 0;
-    for (size_t i = first_alike; i < older; i++) rows += (double)history->points[i].n;
-    /* A rise within four standard errors may be noise. */
-    if (rise < 4 * sqrt(1 / (double)r->point.n + 1 / rows)) return f;
     f.direction = rise > 0.4 * (1 - range.high);
     f.is_suspect = !f.direction && rise > 0.25 * (1 - range.high);
     return f;

@@ -426,6 +426,20 @@ static void test_a_strong_feature_that_a_small_pass_hid_is_no_leak(void **state)
     }
 }
 
+/* A sound feature explains 40 % of the labels, and once 60 %. That is noise in 25 rows, but a usual level in 2500. */
+static void test_a_chance_peak_of_a_small_pass_hides_no_leak(void **state)
+{
+    (void)state;
+    for (int is_small = 0; is_small < 2; is_small++) {
+        struct stream s = {0};
+        for (int i = 0; i < 16; i++)
+            assert_false(is_aside(&s, reading(RULE_LEAK, i == 0 ? 0.6 : 0.4, i || is_small ? 25 : 2500)));
+        assert_false(is_aside(&s, reading(RULE_LEAK, 0.85, is_small ? 25 : 100)));
+        assert_true(is_aside(&s, reading(RULE_LEAK, 1, is_small ? 100 : 200)));
+        baseline_close(&s.baseline);
+    }
+}
+
 static void test_a_model_that_learns_an_easy_task_is_no_leak(void **state)
 {
     (void)state;
@@ -620,6 +634,7 @@ int main(void)
         cmocka_unit_test(test_a_flood_is_told_from_a_popular_id_by_its_labels),
         cmocka_unit_test(test_a_leak_that_is_learnt_slowly_is_found_and_never_lasts),
         cmocka_unit_test(test_a_strong_feature_that_a_small_pass_hid_is_no_leak),
+        cmocka_unit_test(test_a_chance_peak_of_a_small_pass_hides_no_leak),
         cmocka_unit_test(test_a_model_that_learns_an_easy_task_is_no_leak),
         cmocka_unit_test(test_an_accepted_change_holds_until_a_usual_pass),
         cmocka_unit_test(test_a_restored_history_continues_a_run),
