@@ -402,13 +402,14 @@ static void another_source_restarts_a_feature(void **state)
     pair_open(&p, NULL, SETS(ALL, other));
     says(&p, "feature/user", "restarted", "`column` changed");
     is(&p, "table/user", HOT_INITIALISED, "its ids have another meaning in the checkpoint");
-    assert_true(find(&p, weights)->zero);
+    assert_false(find(&p, weights)->zero);
     is(&p, "table/item", HOT_LOADED, "");
     is(&p, "tower/click/layer1/w", HOT_LOADED, "");
     pair_close(&p);
     pair_open(&p, NULL, SETS(ALL, "features.item.column=phone")); /* `seen` still reads the table */
     is(&p, "table/item", HOT_LOADED, "");
     is(&p, "expert/level0/shared/0/layer0/w/item", HOT_INITIALISED, "its feature has changed");
+    assert_true(find(&p, "expert/level0/shared/0/layer0/w/item")->zero);
     pair_close(&p);
     const char *const same[][2] = {{other, "hot_start.rename={feature/user: feature/user}"},
                                    {"features.user.expr=user", "tasks.like.label=' like'"},
@@ -463,7 +464,10 @@ static void unfounded_statistics_are_refitted(void **state)
         pair_open(&p, SETS(feature, where), SETS(ALL, feature));
         says(&p, "feature/age", "refitted", cases[i][2]);
         const struct hot_target *t = find(&p, "expert/level0/shared/0/layer0/w/age");
-        assert_true(t->zero || (t->inputs && t->inputs[0] == FIT_NEW_INPUT));
+        if (strstr(feature, "bucketize"))
+            assert_true(t->restarted && !t->zero && find(&p, "table/age")->restarted);
+        else
+            assert_true(t->zero || (t->inputs && t->inputs[0] == FIT_NEW_INPUT));
         pair_close(&p);
     }
 }
@@ -488,7 +492,9 @@ static void outdated_statistics_restart_a_feature(void **state)
         snprintf(feature, sizeof feature, "features.age={%s, expr: '%s'}", cases[i][0], cases[i][1]);
         pair_open(&p, SETS(feature, "data.train.where=age < 38"), SETS(ALL, feature, "data.train.where=age >= 38"));
         says(&p, "feature/age", cases[i][2], "another scale");
-        assert_int_equal(find(&p, "expert/level0/shared/0/layer0/w/age")->zero, cases[i][2][0] == 'r');
+        const struct hot_target *t = find(&p, "expert/level0/shared/0/layer0/w/age");
+        assert_int_equal(t->restarted, cases[i][2][0] == 'r');
+        assert_int_equal(t->zero, t->restarted && !strstr(feature, "bucketize")); /* buckets have a table */
         pair_close(&p);
     }
 }

@@ -402,14 +402,31 @@ static bool is_loaded(const struct planning *pl, const char *name)
     return i != SIZE_MAX && pl->p->targets[i].action == HOT_LOADED;
 }
 
+/* The embedding table of the feature that a tensor's rows stand for, or NULL. */
+static const char *table_of_rows(const struct planning *pl, const struct hot_target *t)
+{
+    const struct graph *g = pl->now.graph.graph;
+    const char *feature = t->tensor->of_rows.feature;
+    for (size_t i = 0; feature && i < g->n_features; i++)
+        if (strcmp(g->features[i].name, feature) == 0) return g->features[i].table;
+    return NULL;
+}
+
 /* A task's own table starts at zero. With weights of zero too, neither would ever get a gradient. */
 static bool reads_empty_own_table(struct planning *pl, const struct hot_target *t)
 {
     if (!hot_is_own(t->name)) return false;
-    const struct graph_feature *f = pl->now.graph.graph->features;
-    while (strcmp(f->name, t->tensor->of_rows.feature) != 0) f++;
-    return !is_loaded(pl,
-                      hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", pl->now.settings->tasks[t->task].name, f->table));
+    const char *task = pl->now.settings->tasks[t->task].name;
+    return !is_loaded(pl, hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", task, table_of_rows(pl, t)));
+}
+
+/* A restarted table's embeddings begin near zero, and would learn slowly through weights of zero. Unlike with an added
+ * feature, there are no old scores for such weights to preserve. */
+static bool reads_restarted_table(struct planning *pl, const struct hot_target *t)
+{
+    const char *table = table_of_rows(pl, t);
+    size_t i = table ? hot_side_find(&pl->now, hot_text(pl, "table/%s", table)) : SIZE_MAX;
+    return i != SIZE_MAX && pl->p->targets[i].restarted && !pl->p->targets[i].holds_vectors;
 }
 
 /* A new feature's weights into what is loaded: zeros leave it as it was. The names of what
@@ -427,7 +444,7 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     snprintf(bias, sizeof bias, "%.*sb%s%s", (int)stem, t->name, n == 2 ? "/" : "", n == 2 ? p[1].at : "");
     bool zero = kind == 'v' ? text_set_find(&pl->loaded, (struct text){t->name, stem + 2}) != SET_NONE
                             : kind == 'w' && is_loaded(pl, bias);
-    if (!zero || reads_empty_own_table(pl, t)) return;
+    if (!zero || reads_empty_own_table(pl, t) || reads_restarted_table(pl, t)) return;
     t->zero = true;
     if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
 }
