@@ -10,7 +10,7 @@ if(NOT MTPS_SANITIZE)
   mtps_add_test(sim.rules python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_rules.py ${CMAKE_BINARY_DIR})
   mtps_test_properties(sim.rules COST 3 LABELS sim)
   mtps_add_test(sim.seeds python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build ${CMAKE_BINARY_DIR} --jobs 2
-                1-8 22810 41001 92033 92752)
+                1-8 22810 41001 63341 92033 92752)
   mtps_test_properties(sim.seeds COST 10 TIMEOUT 400 LABELS sim ${rooms})
   mtps_add_test(sim.new_seeds python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build ${CMAKE_BINARY_DIR} --jobs 2 --brief new+0..39)
   mtps_test_properties(sim.new_seeds THOROUGH COST 100 LABELS sim ${rooms})

@@ -229,8 +229,11 @@ static struct finding check_leak(const struct reading *r, const struct series *h
         double late = series_range(history, 3 * older / 4, older).mean;
         if (early < 0.01 || 1 - late < 0.9 * (1 - early)) return f;
     }
-    /* The highest value of small passes is partly chance, so `level` takes one standard error off each value. */
-    double rows = 0, level = range.mean;
+    /* The highest value of small passes is partly chance, and must not hide a feature that equals the label. For such a
+     * feature, `level` takes one standard error off each value. A lower value is compared with the highest one, because
+     * a sound number seems to explain more in a larger pass, where more rows share its bins. */
+    bool explains_all = (double)r->point.value > 0.99;
+    double rows = 0, level = explains_all ? range.mean : range.high;
     for (const struct point *p = history->points + first_alike; p < history->points + older; p++) {
         rows += (double)p->n;
         level = fmax(level, (double)p->value - sqrt(1 / (double)p->n));

@@ -440,6 +440,16 @@ static void test_a_chance_peak_of_a_small_pass_hides_no_leak(void **state)
     }
 }
 
+/* In small passes, few rows share a bin of a number, so it seems to explain less than in larger ones. */
+static void test_a_number_that_explains_more_of_a_larger_pass_is_no_leak(void **state)
+{
+    (void)state;
+    struct stream s = {0};
+    for (int i = 0; i < 30; i++) assert_false(is_aside(&s, reading(RULE_LEAK, i == 3 ? 0.45 : 0.2, 60)));
+    assert_false(is_aside(&s, reading(RULE_LEAK, 0.73, 200)));
+    baseline_close(&s.baseline);
+}
+
 static void test_a_model_that_learns_an_easy_task_is_no_leak(void **state)
 {
     (void)state;
@@ -635,6 +645,7 @@ int main(void)
         cmocka_unit_test(test_a_leak_that_is_learnt_slowly_is_found_and_never_lasts),
         cmocka_unit_test(test_a_strong_feature_that_a_small_pass_hid_is_no_leak),
         cmocka_unit_test(test_a_chance_peak_of_a_small_pass_hides_no_leak),
+        cmocka_unit_test(test_a_number_that_explains_more_of_a_larger_pass_is_no_leak),
         cmocka_unit_test(test_a_model_that_learns_an_easy_task_is_no_leak),
         cmocka_unit_test(test_an_accepted_change_holds_until_a_usual_pass),
         cmocka_unit_test(test_a_restored_history_continues_a_run),
