@@ -224,6 +224,12 @@ def keeps_inverted_clicks(old, new, _):
     return inverted and lost == inverted + 1 and is_refused and len(new.facts.get(versions, "")) > len(old.facts.get(versions, ""))
 
 
+def restarts_buckets(old, new, _):
+    """Both releases begin a bucketed number anew. The steps restart no other table, since they redefine no feature."""
+    names = (new.settings.get(key.replace("bucketize", "name")) for key in matching(new.settings, r"features\.\d+\.bucketize"))
+    return any(matching(old.facts.keys() & new.facts, rf".*: decisions\.hot_start\.(restarted|refitted)\.feature/{name}") for name in names)
+
+
 INTENDED = [
     Intended("Cached rows with a row_weight or an event log are prepared again once.", "pause|hot start|rerun",
              "train: processor seconds", prepares_again),
@@ -242,6 +248,7 @@ INTENDED = [
              r"retrain: (checkpoints|decisions\.(train\.steps|rows\.(new|skipped|trained|masked\.\w+)))", repeats_first_day),
     Intended("A hot start warns if it learns old rows again because their labels have changed.", NIGHTS,
              r"retrain: says hot start: labels of task watch have changed, so it learns \d+ .*", relearns_other_unit),
+    Intended("The weights that read a restarted table begin random.", f"hot start|{NIGHTS}", rf"{FIGURES}|[^:]*: digest", restarts_buckets),
     Intended("A comparison leaves out the rows that a version's counters cover.", NIGHTS,
              rf"{COMPARED}(pairs|new|served|constant|standard_error)", leaves_out_covered_rows),
     Intended("predict prints metrics although a bundle's counters cover a few rows.", NIGHTS,

@@ -74,6 +74,7 @@ static void refused(const char *const *old_sets, const char *const *new_sets, co
 #define FROM "hot_start.from=x"
 #define ALL FROM, "hot_start.mode=all"
 #define SPARSE FROM, "hot_start.mode=sparse"
+#define NEAR_ZERO "tables.default.init={normal: 0.01}"
 #define BUY "tasks={click: {label: click}, buy: {label: buy}, like: {label: like}}"
 
 /* Each mode loads more than the one before. */
@@ -399,14 +400,17 @@ static void another_source_restarts_a_feature(void **state)
     (void)state;
     struct pair p;
     const char *other = "features.user.column=phone", *weights = "expert/level0/shared/0/layer0/w/user";
-    pair_open(&p, NULL, SETS(ALL, other));
+    pair_open(&p, NULL, SETS(ALL, other, NEAR_ZERO));
     says(&p, "feature/user", "restarted", "`column` changed");
     is(&p, "table/user", HOT_INITIALISED, "its ids have another meaning in the checkpoint");
     assert_false(find(&p, weights)->zero);
     is(&p, "table/item", HOT_LOADED, "");
     is(&p, "tower/click/layer1/w", HOT_LOADED, "");
     pair_close(&p);
-    pair_open(&p, NULL, SETS(ALL, "features.item.column=phone")); /* `seen` still reads the table */
+    pair_open(&p, NULL, SETS(ALL, other, "tables.default.init={normal: 1}")); /* random weights would add noise */
+    assert_true(find(&p, "table/user")->restarted && find(&p, weights)->zero);
+    pair_close(&p);
+    pair_open(&p, NULL, SETS(ALL, "features.item.column=phone", NEAR_ZERO)); /* `seen` still reads the table */
     is(&p, "table/item", HOT_LOADED, "");
     is(&p, "expert/level0/shared/0/layer0/w/item", HOT_INITIALISED, "its feature has changed");
     assert_true(find(&p, "expert/level0/shared/0/layer0/w/item")->zero);
@@ -461,7 +465,7 @@ static void unfounded_statistics_are_refitted(void **state)
         char feature[128], where[64];
         snprintf(feature, sizeof feature, "features.age=%s", cases[i][0]);
         snprintf(where, sizeof where, "data.train.where=%s", cases[i][1]);
-        pair_open(&p, SETS(feature, where), SETS(ALL, feature));
+        pair_open(&p, SETS(feature, where), SETS(ALL, feature, NEAR_ZERO));
         says(&p, "feature/age", "refitted", cases[i][2]);
         const struct hot_target *t = find(&p, "expert/level0/shared/0/layer0/w/age");
         if (strstr(feature, "bucketize"))
@@ -490,7 +494,8 @@ static void outdated_statistics_restart_a_feature(void **state)
         struct pair p;
         char feature[160];
         snprintf(feature, sizeof feature, "features.age={%s, expr: '%s'}", cases[i][0], cases[i][1]);
-        pair_open(&p, SETS(feature, "data.train.where=age < 38"), SETS(ALL, feature, "data.train.where=age >= 38"));
+        pair_open(&p, SETS(feature, "data.train.where=age < 38"),
+                  SETS(ALL, feature, "data.train.where=age >= 38", NEAR_ZERO));
         says(&p, "feature/age", cases[i][2], "another scale");
         const struct hot_target *t = find(&p, "expert/level0/shared/0/layer0/w/age");
         assert_int_equal(t->restarted, cases[i][2][0] == 'r');

@@ -1,5 +1,6 @@
 #include "worker/hot/plan/hot_plan.h"
 
+#include <math.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -420,13 +421,16 @@ static bool reads_empty_own_table(struct planning *pl, const struct hot_target *
     return !is_loaded(pl, hot_text(pl, "table/" MODEL_OWN_PREFIX "%s/%s", task, table_of_rows(pl, t)));
 }
 
-/* A restarted table's embeddings begin near zero, and would learn slowly through weights of zero. Unlike with an added
- * feature, there are no old scores for such weights to preserve. */
-static bool reads_restarted_table(struct planning *pl, const struct hot_target *t)
+/* A restarted table whose embeddings begin near zero would learn slowly through weights of zero. Unlike with an added
+ * feature, there are no old scores for such weights to preserve. Larger embeddings give these weights a gradient, and
+ * would add noise to the loaded layer through random ones. */
+static bool reads_table_restarted_near_zero(struct planning *pl, const struct hot_target *t)
 {
     const char *table = table_of_rows(pl, t);
     size_t i = table ? hot_side_find(&pl->now, hot_text(pl, "table/%s", table)) : SIZE_MAX;
-    return i != SIZE_MAX && pl->p->targets[i].restarted && !pl->p->targets[i].holds_vectors;
+    if (i == SIZE_MAX || !pl->p->targets[i].restarted || pl->p->targets[i].holds_vectors) return false;
+    const struct init_cfg init = model_tables_cfg(pl->now.settings, table).init;
+    return init.kind == INIT_ZERO || fabs(init.scale) < 0.1;
 }
 
 /* A new feature's weights into what is loaded: zeros leave it as it was. The names of what
@@ -444,7 +448,7 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     snprintf(bias, sizeof bias, "%.*sb%s%s", (int)stem, t->name, n == 2 ? "/" : "", n == 2 ? p[1].at : "");
     bool zero = kind == 'v' ? text_set_find(&pl->loaded, (struct text){t->name, stem + 2}) != SET_NONE
                             : kind == 'w' && is_loaded(pl, bias);
-    if (!zero || reads_empty_own_table(pl, t) || reads_restarted_table(pl, t)) return;
+    if (!zero || reads_empty_own_table(pl, t) || reads_table_restarted_near_zero(pl, t)) return;
     t->zero = true;
     if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
 }
