@@ -125,8 +125,8 @@ static double date_steps(struct log_state *s, struct range steps)
     /* The last pass before a gap in the log may have had rows from after it, which were taken for outliers. */
     if (by_rows && t->verdict == TIME_JUMPED && !t->is_explained) timeline_drop_last(s->timeline);
     if (!t->is_present) return NAN;
-    /* The rest of a delivery may bring ids back, so its time must not count yet. That of the earlier deliveries is
-     * added instead, since it may be that no pass ends where a delivery does. */
+    /* A pass that ends within a delivery evicts by the time of the earlier deliveries, because ids may return in the
+     * rest of this one. Not evicting at all would be wrong, since every pass may end within a delivery. */
     if (t->is_partial) return timeline_add(s->timeline, steps.first, t->before, by_rows);
     return date_delivery(s, steps);
 }
