@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/launch/daemon_guard.h"
+#include "cli/launch/processes.h"
 #include "cli/launch/remote_shell.h"
 #include "cli/launch/stderr_relay.h"
 #include "cli/launch/restart_policy.h"
@@ -32,6 +33,7 @@ static const double EXIT_WAIT_S = 4;     /* the wait for mpirun to exit after th
 static const double STOP_REPEAT_S = 2;   /* a stop request is repeated so often, as mpirun may not be ready */
 static const double SECOND_SIGINT_S = 2; /* a second Ctrl-C within this time is ignored */
 static const double BEGIN_WAIT_S = 5;    /* a stop request waits so long for the job to begin */
+static const double HANG_WAIT_S = 15;    /* the wait for an mpirun that has no rank or remote shell left */
 enum { POLL_MS = 100, IDLE_POLL_MS = 500, LOCAL_POLL_MS = 20 };
 
 /* ---- signals ---- */
@@ -239,6 +241,22 @@ static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun, bo
     kill(mpirun, mpirun_stop_signal(m));
 }
 
+/* mpirun gives each rank and remote shell a process group of its own. Its other children, such as the commands of
+ * a script that then becomes mpirun, do not count. */
+static struct children_watch watch_children(pid_t mpirun)
+{
+    return (struct children_watch){.parent = mpirun, .ignored_group = mpirun};
+}
+
+/* Whether mpirun has outlived all its ranks and remote shells for too long, as Open MPI may after a rank has died.
+ * It cannot end before its output has been read, so that time does not count. */
+static bool mpirun_hangs(struct children_watch *children, const struct relays *r)
+{
+    if (children->seen_at && (waits_for_reader(&r->errors) || waits_for_reader(&r->out)))
+        children->seen_at = clock_seconds();
+    return processes_childless_s(children) > HANG_WAIT_S;
+}
+
 /* How long mpirun may keep running after the job has reached this state; 0 is no limit. */
 static double exit_wait_s(const struct attempt *a, const struct job_status *s)
 {
@@ -279,6 +297,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, con
     double stop_sent_at = 0, ended_at = 0;
     double began = clock_seconds(), noted_at = began;
     struct timespec touched = {0};
+    struct children_watch children = watch_children(mpirun);
     struct child_exit end;
     while (!child_poll(mpirun, &end)) {
         struct job_status s;
@@ -293,7 +312,8 @@ static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, con
             ended_at = 0;
         else if (!ended_at || retrain_goes_on(a, &touched))
             ended_at = clock_seconds();
-        if (ended_at && clock_seconds() - ended_at > limit) {
+        a->hung |= mpirun_hangs(&children, relays) && !limit;
+        if (a->hung || (ended_at && clock_seconds() - ended_at > limit)) {
             *killed = true;
             kill(-mpirun, SIGKILL);
         }
@@ -370,6 +390,8 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
         snprintf(a->message, sizeof a->message, "stopped on request");
     else if (cut_off)
         snprintf(a->message, sizeof a->message, "the connection to a host was lost");
+    else if (a->hung)
+        snprintf(a->message, sizeof a->message, ATTEMPT_HUNG_TEXT);
     else if (a->code > 128 && a->code < 128 + 65)
         snprintf(a->message, sizeof a->message, "a rank was killed by signal %d (%s)", a->code - 128,
                  strsignal(a->code - 128));
@@ -452,12 +474,13 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     bool hangs = false;
     pid_t pid = 0;
     TRY(start_relayed(mpirun, job, watch != NULL, &pid, &relays, err));
+    struct children_watch children = watch_children(pid);
     while (!child_poll(pid, &end)) {
         forward_signals(mpirun, pid, true, false, &stop_sent_at);
         relays_forward(&relays, LOCAL_POLL_MS);
         /* mpirun cannot end before its output has been read. */
         if (waits_for_reader(&relays.errors) || waits_for_reader(&relays.out)) seen_at = clock_seconds();
-        hangs = hangs || (watch && watch_ranks(watch, &seen_at, &ranks_stopped_at));
+        hangs = hangs || mpirun_hangs(&children, &relays) || (watch && watch_ranks(watch, &seen_at, &ranks_stopped_at));
         if (hangs) kill(-pid, SIGKILL);
     }
     end_relayed(&relays, true);

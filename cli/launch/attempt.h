@@ -39,6 +39,7 @@ struct attempt {
     double seconds, idle_s;       /* the attempt's time in all, and waiting for a followed log's files */
     char message[600];            /* why the attempt ended */
     bool message_printed;         /* the job has already printed `message` */
+    bool hung;                    /* mpirun was killed because it outlived ranks that had left no final status */
     bool host_left;               /* the job stopped because a host was shutting down */
     bool hosts_join;              /* mtps launch has stopped the job to restart it with further hosts */
     bool owned_run_dir;           /* this attempt locked the run directory */
@@ -52,16 +53,17 @@ void attempt_signals(void);
 bool attempt_stopping(void);
 
 /* Runs the job. Its outcome is in a->st, so ST_OK does not mean that it succeeded. If the
- * job has ended but mpirun still waits for a lost host, mpirun is killed. */
+ * job has ended but mpirun hangs or still waits for a lost host, mpirun is killed. */
 enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
 
 /* Runs a command once under mpirun, with n_ranks ranks on this host, and passes the signals of attempt_signals() on
  * to them. *code gets mpirun's exit code, or 128 + signal. Returns ST_IO if the ranks' output could not be written.
  *
  * With `watch` (rank_watch.h; may be NULL), the ranks report their exit code directly, and *code gets that one
- * instead. If mpirun then fails to exit after the ranks, it is killed. *code is ATTEMPT_HUNG in that case if the
+ * instead. An mpirun that fails to exit after its ranks is killed. *code is ATTEMPT_HUNG in that case if the
  * ranks have reported no code, or if their output has not arrived. */
 enum { ATTEMPT_HUNG = -1 };
+#define ATTEMPT_HUNG_TEXT "the ranks were lost, and mpirun did not end"
 enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command, struct rank_watch *watch,
                               int *code, struct error *err) MUST_USE;
 

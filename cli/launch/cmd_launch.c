@@ -448,7 +448,10 @@ static enum status run_local(struct launch *l, int argc, char **command, int *co
         return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 train FILE");
     }
     attempt_signals();
-    return attempt_run_local(&l->mpirun, l->args.local, command, NULL, code, err);
+    TRY(attempt_run_local(&l->mpirun, l->args.local, command, NULL, code, err));
+    if (*code != ATTEMPT_HUNG) return ST_OK;
+    *code = 0;
+    return error_set(err, ST_PEER, ATTEMPT_HUNG_TEXT);
 }
 
 /* Carries out `mtps launch` in the mode that its options select. `argv` is the command after launch's own arguments.

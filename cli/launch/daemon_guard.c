@@ -11,7 +11,6 @@
 
 #include "cli/launch/processes.h"
 #include "cli/launch/temporary_folder.h"
-#include "common/base/clock.h"
 #include "common/base/os/child.h"
 
 static const double LINGER_S = 5; /* how long a daemon may outlive its ranks */
@@ -55,10 +54,8 @@ void daemon_guard_adopt_orphans(void)
 
 void daemon_guard_kill_children(void)
 {
-    while (processes_signal(is_child_of_job, getpid(), SIGKILL)) {
-        nap();
-        while (waitpid(-1, NULL, WNOHANG) > 0) {
-        }
+    while (processes_signal(is_child_of_job, getpid(), SIGKILL)) nap();
+    while (waitpid(-1, NULL, WNOHANG) > 0) {
     }
 }
 
@@ -79,38 +76,20 @@ static void announce_leaving(void)
     fprintf(stderr, "warning: the host %s " DAEMON_GUARD_LEAVING "\n", host);
 }
 
-static pid_t known_rank;
-
-static bool note_rank(pid_t pid, pid_t daemon)
-{
-    if (processes_parent(pid) != daemon) return false;
-    known_rank = pid;
-    return true;
-}
-
-/* Whether any rank that mpirun's daemon has started is still running. Finding one takes a read in /proc for each
- * process of the host. So the rank found is remembered, and the search is repeated only after it has exited. */
-static bool has_ranks(pid_t daemon)
-{
-    return (known_rank && note_rank(known_rank, daemon)) || processes_signal(note_rank, daemon, 0);
-}
-
 /* Waits for the daemon, and kills it if it outlives its ranks for too long. */
 static int supervise(pid_t daemon)
 {
     struct child_exit ended;
-    bool had_ranks = false, has_announced = false;
-    for (double last_seen = 0; !child_poll(daemon, &ended);) {
+    struct children_watch ranks = {.parent = daemon};
+    bool has_announced = false;
+    while (!child_poll(daemon, &ended)) {
         bool leaves = await_signal() == DAEMON_GUARD_LEAVE;
         if (leaves && !has_announced) announce_leaving();
         has_announced |= leaves;
         /* If the host shuts down, asks the ranks to stop by a SIGTERM to all children of the daemon. Its other
          * children are remote shells, which block that signal. */
-        if (leaves ? processes_signal_children(daemon, SIGTERM) : has_ranks(daemon)) {
-            had_ranks = true;
-            last_seen = clock_seconds();
-        }
-        if (had_ranks && clock_seconds() - last_seen > LINGER_S) kill(daemon, SIGKILL);
+        if (leaves) processes_signal_children(daemon, SIGTERM);
+        if (processes_childless_s(&ranks) > LINGER_S) kill(daemon, SIGKILL);
     }
     return ended.code;
 }

@@ -22,7 +22,7 @@ enum status local_job_run(const struct mpirun *mpirun, size_t n_ranks, char **co
     if (st == ST_STOPPED)
         error_set(err, st, "stopped at once, without a new checkpoint");
     else if (*code == ATTEMPT_HUNG)
-        error_set(err, st, "the ranks were lost, and %s did not end", mpirun->path);
+        error_set(err, st, ATTEMPT_HUNG_TEXT);
     else if (number > 0 && number < NSIG)
         error_set(err, st, "a rank was killed by signal %d (%s)", number, strsignal(number));
     else

@@ -6,6 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+
+static const double SEARCH_PAUSE_S = 0.2;
 
 pid_t processes_parent(pid_t pid)
 {
@@ -20,14 +25,23 @@ pid_t processes_parent(pid_t pid)
     return (pid_t)strtol(rest + strlen(") S"), NULL, 10);
 }
 
+/* Gives the next process in the listing of /proc, or 0 at its end. */
+static pid_t next_process(DIR *all)
+{
+    for (const struct dirent *entry; (entry = readdir(all));) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (pid > 0) return pid;
+    }
+    return 0;
+}
+
 size_t processes_signal(bool (*is_chosen)(pid_t pid, pid_t relative), pid_t relative, int sig)
 {
     size_t n = 0;
     DIR *all = opendir("/proc");
     if (!all) return 0;
-    for (const struct dirent *entry; (entry = readdir(all));) {
-        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        if (pid <= 0 || !is_chosen(pid, relative)) continue;
+    for (pid_t pid; (pid = next_process(all));) {
+        if (!is_chosen(pid, relative)) continue;
         n++;
         kill(pid, sig);
     }
@@ -44,4 +58,34 @@ size_t processes_signal_children(pid_t parent, int sig)
 {
     assert(parent > 0);
     return processes_signal(is_child, parent, sig);
+}
+
+static bool is_watched(const struct children_watch *w, pid_t pid)
+{
+    return is_child(pid, w->parent) && (!w->ignored_group || getpgid(pid) != w->ignored_group);
+}
+
+/* Gives a live child, or 0 if there is none. */
+static pid_t find_child(const struct children_watch *w)
+{
+    DIR *all = opendir("/proc");
+    if (!all) return 0;
+    pid_t pid;
+    do pid = next_process(all);
+    while (pid && !is_watched(w, pid));
+    closedir(all);
+    return pid;
+}
+
+/* A search takes a read in /proc for each process of the host, so it is repeated only after the child has exited. */
+double processes_childless_s(struct children_watch *w)
+{
+    const double now = clock_seconds();
+    if (w->child && !is_watched(w, w->child)) w->child = 0;
+    if (!w->child && now - w->searched_at > SEARCH_PAUSE_S) {
+        w->child = find_child(w);
+        w->searched_at = now;
+    }
+    if (w->child) w->seen_at = now;
+    return w->seen_at ? now - w->seen_at : 0;
 }
