@@ -34,7 +34,7 @@ held_at() { # RULE command...: the command waits at this call while the file `ho
 }
 
 touch hold
-start starting held_at 'flock starting/lock' "$MTPS" launch --hosts localhost "${train[@]}" --run-dir starting
+start starting held_at 'flock starting/LOCK' "$MTPS" launch --hosts localhost "${train[@]}" --run-dir starting
 start training held_at 'fsync tmp-step-000000000200' "$MTPS" launch --hosts localhost "${train[@]}" --run-dir training
 start local "$MTPS" launch --local 2 sleep 1000
 # A script may run other programs before it becomes mpirun. They are no ranks.
