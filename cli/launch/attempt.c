@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <math.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -241,20 +242,24 @@ static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun, bo
     kill(mpirun, mpirun_stop_signal(m));
 }
 
-/* mpirun gives each rank and remote shell a process group of its own. Its other children, such as the commands of
- * a script that then becomes mpirun, do not count. */
-static struct children_watch watch_children(pid_t mpirun)
+/* Whether mpirun's output waits for a slow reader, be it in a relay or in the stdout that mpirun has inherited. */
+static bool output_waits(const struct relays *r)
 {
-    return (struct children_watch){.parent = mpirun, .ignored_group = mpirun};
+    struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
+    return waits_for_reader(&r->errors) || waits_for_reader(&r->out) || (!stop_requested && !poll(&out, 1, 0));
 }
 
 /* Whether mpirun has outlived all its ranks and remote shells for too long, as Open MPI may after a rank has died.
- * It cannot end before its output has been read, so that time does not count. */
+ * `children` watches mpirun's process group, which all of these leave, so a script around mpirun does no harm. */
 static bool mpirun_hangs(struct children_watch *children, const struct relays *r)
 {
-    if (children->seen_at && (waits_for_reader(&r->errors) || waits_for_reader(&r->out)))
-        children->seen_at = clock_seconds();
-    return processes_childless_s(children) > HANG_WAIT_S;
+    const double childless_s = processes_childless_s(children);
+    if (childless_s == 0) return false;
+    const bool is_overdue = childless_s > HANG_WAIT_S;
+    /* mpirun cannot end before its output has been read. A remote shell that detaches becomes our own child. */
+    if (!output_waits(r) && !(is_overdue && daemon_guard_count_children() > 1)) return is_overdue;
+    children->seen_at = clock_seconds();
+    return false;
 }
 
 /* How long mpirun may keep running after the job has reached this state; 0 is no limit. */
@@ -297,7 +302,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct relays *relays, con
     double stop_sent_at = 0, ended_at = 0;
     double began = clock_seconds(), noted_at = began;
     struct timespec touched = {0};
-    struct children_watch children = watch_children(mpirun);
+    struct children_watch children = {.group = mpirun};
     struct child_exit end;
     while (!child_poll(mpirun, &end)) {
         struct job_status s;
@@ -379,7 +384,8 @@ static void conclude(struct attempt *a, const struct job_status *s, const char *
      * that was cut off may have written that file, and blames the other hosts in it. Its printed error cannot reach
      * this process, so the printed one comes from a sound host. */
     if (a->st == ST_PEER && *last_error) reason = last_error;
-    a->message_printed = *reason || a->st == ST_BUSY;
+    /* If mpirun was killed, the job's error may have been stuck in it. */
+    a->message_printed = (*reason && (*last_error || !killed)) || a->st == ST_BUSY;
     /* Prefers the job's own message even for ST_BUSY, since what another job holds may be the mirror or the folder
      * of versions, and not the run directory. */
     if (*reason)
@@ -474,7 +480,7 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     bool hangs = false;
     pid_t pid = 0;
     TRY(start_relayed(mpirun, job, watch != NULL, &pid, &relays, err));
-    struct children_watch children = watch_children(pid);
+    struct children_watch children = {.group = pid};
     while (!child_poll(pid, &end)) {
         forward_signals(mpirun, pid, true, false, &stop_sent_at);
         relays_forward(&relays, LOCAL_POLL_MS);

@@ -52,6 +52,11 @@ void daemon_guard_adopt_orphans(void)
     prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
+size_t daemon_guard_count_children(void)
+{
+    return processes_signal(is_child_of_job, getpid(), 0);
+}
+
 void daemon_guard_kill_children(void)
 {
     while (processes_signal(is_child_of_job, getpid(), SIGKILL)) nap();

@@ -8,6 +8,7 @@
 #define MTPS_CLI_LAUNCH_DAEMON_GUARD_H
 
 #include <signal.h>
+#include <stddef.h>
 
 /* This signal tells the supervisor of mpirun's daemon that its host is about to shut down. It then prints
  * DAEMON_GUARD_LEAVING for `mtps launch`, and asks its ranks to stop at a checkpoint. By default the signal is
@@ -17,6 +18,8 @@ enum { DAEMON_GUARD_LEAVE = SIGURG };
 
 /* Makes this process the parent of its orphaned descendants. */
 void daemon_guard_adopt_orphans(void);
+/* Counts the live children that daemon_guard_kill_children() would kill. */
+size_t daemon_guard_count_children(void);
 /* Kills and reaps the children, including the adopted ones. It spares those that the process had
  * before it first called daemon_guard_adopt_orphans(). */
 void daemon_guard_kill_children(void);

@@ -62,7 +62,9 @@ size_t processes_signal_children(pid_t parent, int sig)
 
 static bool is_watched(const struct children_watch *w, pid_t pid)
 {
-    return is_child(pid, w->parent) && (!w->ignored_group || getpgid(pid) != w->ignored_group);
+    const pid_t parent = processes_parent(pid);
+    if (!parent) return false;
+    return parent == w->parent || (w->group && getpgid(parent) == w->group && getpgid(pid) != w->group);
 }
 
 /* Gives a live child, or 0 if there is none. */
@@ -85,7 +87,8 @@ double processes_childless_s(struct children_watch *w)
     if (!w->child && now - w->searched_at > SEARCH_PAUSE_S) {
         w->child = find_child(w);
         w->searched_at = now;
+        if (w->child && w->group) w->parent = processes_parent(w->child);
     }
     if (w->child) w->seen_at = now;
-    return w->seen_at ? now - w->seen_at : 0;
+    return w->child || !w->seen_at || !processes_parent(w->parent) ? 0 : now - w->seen_at;
 }

@@ -13,15 +13,16 @@ pid_t processes_parent(pid_t pid);
 size_t processes_signal(bool (*is_chosen)(pid_t pid, pid_t relative), pid_t relative, int sig);
 size_t processes_signal_children(pid_t parent, int sig);
 
-/* Tells when a process, such as mpirun or its daemon, has outlived its children. Set only the first two members. */
+/* Tells when a process, such as mpirun or its daemon, has outlived its children. Set one of the first two members. */
 struct children_watch {
     pid_t parent;
-    pid_t ignored_group; /* children in this process group do not count; may be 0 */
-    pid_t child;         /* the last live child found */
+    pid_t group; /* the parent is that member of this process group whose child was last found outside the group */
+    pid_t child; /* the last live child found */
     double seen_at, searched_at;
 };
 
-/* The seconds since the parent was last seen with a live child, or 0 if it has never had one. Call it often. */
+/* The seconds since the parent was last seen with a live child. It is 0 if the parent has never had one, or has
+ * ended. Call it often. */
 double processes_childless_s(struct children_watch *w);
 
 #endif
