@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/config/check/command.h"
 #include "common/base/containers/buffer.h"
@@ -167,7 +168,8 @@ static enum status read_enum(const struct reading *r, const struct node *value, 
     char choices[256];
     config_fail(r->err, value->at, "%s: '%.60s' is unknown: expected %s", r->path, value->text,
                 option_choices_text(r->o, choices, sizeof choices));
-    const char *nearest = nearest_word(value->text, names, n);
+    /* By its letters, "gpu" would be nearest to "cpu". */
+    const char *nearest = nearest_word(strcasecmp(value->text, "gpu") ? value->text : "cuda", names, n);
     if (nearest) return error_hint(r->err, ST_USAGE, "did you mean '%s'?", nearest);
     return error_hint(r->err, ST_USAGE, "see 'mtps config explain %s'", r->path);
 }

@@ -15,7 +15,8 @@ expect_error 64 "$no_card" "also on ranks" ranks 3 "$MTPS" "${cuda[@]}" --run-di
 expect_error 64 "$no_card" "also if it follows a log" "$MTPS" "${cuda[@]}" --run-dir new --follow
 expect_error 64 "$no_card" "and so is a comparison" "$MTPS" compare small.yaml --device cuda --set data.cache=new
 check "  and none has left a run or prepared data" test ! -e new -a ! -e runs
-expect_error 64 'train.device' "an unknown device is refused" "$MTPS" train small.yaml --device tpu
+expect_error 64 'train.device' "an unknown device is refused" "$MTPS" train small.yaml --device gpu
+check "  and gpu is taken for cuda" grep -q "^hint: did you mean 'cuda'" "$err"
 
 expect_exit 75 "a run on the CPU stops" "$MTPS" train small.yaml --run-dir run --until 5
 same "  and its configuration names no device" 0 "$(grep -c device run/config.yaml)"
