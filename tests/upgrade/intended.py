@@ -1,5 +1,6 @@
 """The intended differences from the last release. After a release, raise RELEASE, and remove its causes and entries."""
 
+import math
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -90,6 +91,10 @@ FIGURES = (rf"[^:]*: (scores\..*|true AUC\..*|result\.(test\.)?(eval|task_statis
            rf"{COMPARED}(new|standard_error)")
 WEAK = r"is no better than that of a constant prediction"
 OWN_CLIP = r"feature \S+ gives inputs (?:up|down) to (?P<limit>\S+), but only (?:up|down) to (?P=limit) in training"
+NOW_PUBLISHED = (r"retrain: (exit code|published versions|result\.(outcome|version|comparison\.worse)|says .*(is worse than the served model|"
+                 r"the run stays a hot start|was not published either|--count-test does not add these rows).*)|"
+                 r"(predict|recommend): (scores\.|true AUC\.|says --data: \d+% of the rows get no values).*")
+IN_PART = "calibrated only in part"
 UNLABELLED = r"rows get no labels from the event log"
 
 
@@ -129,6 +134,10 @@ def is_linear(old, new, _):
 
 def is_calibrated(old, new, _):
     return same_weights(old, new) and matching(new.settings, r"calibration\..*")
+
+
+def calibrated_in_part(old, new, fact):
+    return is_calibrated(old, new, fact) and says(old, IN_PART)
 
 
 def weighs_rows_for_factor(old, new, fact):
@@ -212,6 +221,20 @@ def only_equal_labels_refused(old, new, _):
             and new.is_published and not old.is_published)
 
 
+def passes_narrowly(old, new, _):
+    """The release refuses the night by a hair. Other labels give a model that is no worse, and just passes."""
+    def standard_errors(record, task):
+        compared = (name.removesuffix("served") for name in matching(record.facts, rf"{re.escape(task)}(same_tables\.)?served"))
+        return max((record.facts[c + "new"] - record.facts[c + "served"]) / record.facts[c + "standard_error"] for c in compared)
+
+    def is_narrow(task):
+        is_no_worse = new.facts.get(task + "new", math.inf) <= old.facts[task + "new"]
+        return is_no_worse and 2.8 < standard_errors(new, task) <= 3 < standard_errors(old, task) < 3.2
+
+    against = [name.removesuffix("verdict") for name in matching(old.facts, rf"{COMPARED}verdict") if old.facts[name] == "worse"]
+    return against and new.is_published and unlabels_first_rows(old, new, "") and all(map(is_narrow, against))
+
+
 def serves_inverted_clicks(old, new, name):
     return "inverted-clicks" in new.drawn.get("story", "") and only_equal_labels_refused(old, new, name)
 
@@ -235,7 +258,9 @@ INTENDED = [
              "train: processor seconds", prepares_again),
     Intended("The default optimisers of lr and fm follow the batch and the rows' ids.", "train|pause|rerun", ALL_BUT_FAILURES, is_linear),
     Intended("A calibrated training measures factors, so its scores before the calibration have them.", TRAININGS,
-             r"[^:]*: result\.calibrated\.tasks\.[^.]+\.before\..*", is_calibrated),
+             r"[^:]*: result\.(calibrated\.tasks\.[^.]+\.before\..*|valid\..*|old_tasks\.\d+\.further\..*)", is_calibrated),
+    Intended("A calibration counts in full from a tenth of min_rows of the rarer class.", TRAININGS,
+             rf"{FIGURES}|[^:]*: (result\.calibrated\..*|says .*{IN_PART}.*)", calibrated_in_part),
     Intended("The factors sample and count rows by their weights.", TRAININGS, rf"{FIGURES}|.*: says .*{WEAK}.*", weighs_rows_for_factor),
     Intended("A draft does not count labels with the weight 0.", "fit on", r"bagging: scores\..*", drafts_from_weighted_labels),
     Intended("A number that reaches its own clip is not blamed for a weak task.", ".*", rf".*: says .*{WEAK} \(.*\): .*", blames_no_clip),
@@ -257,12 +282,12 @@ INTENDED = [
              r"eval: says the bundle is from a hot start, .*", r"(?<=use the run instead, or ).*"),
     Intended("Labels are doubted by the run's own scores.", NIGHTS, r"retrain: result\.comparison\.doubted_labels\..*", doubts_by_own_scores),
     Intended("A task whose test labels are all equal has a verdict of its own.", NIGHTS, rf"{COMPARED}verdict", abstains),
-    Intended("Such a task no longer keeps a night from being published.", NIGHTS,
-             r"retrain: (exit code|published versions|result\.(outcome|version|comparison\.worse)|says .*(is worse than the served model|"
-             r"the run stays a hot start|was not published either|--count-test does not add these rows).*)|"
-             r"(predict|recommend): (scores\.|true AUC\.|says --data: \d+% of the rows get no values).*", only_equal_labels_refused),
+    Intended("Such a task no longer keeps a night from being published.", NIGHTS, NOW_PUBLISHED, only_equal_labels_refused),
+    Intended("Other labels can tip a verdict at three standard errors.", NIGHTS,
+             rf"{NOW_PUBLISHED}|{COMPARED}verdict|predict: header", passes_narrowly),
 ]
 PRICES = [
+    Price("A broken night that was refused by a hair may pass by one.", NIGHTS, PUBLISHED, passes_narrowly),
     Price("A night whose test has lost all positive labels of a task is published, if the other tasks pass.", NIGHTS, PUBLISHED,
           only_equal_labels_refused),
     Price("Nothing then stops a model that has learnt broken labels of that task.", NIGHTS, r"predict: true AUC\.click",
