@@ -79,7 +79,7 @@ static pid_t find_child(const struct children_watch *w)
     return pid;
 }
 
-/* A search takes a read in /proc for each process of the host, so it is repeated only after the child has exited. */
+/* Finding a child reads /proc for every process of the host, so the child found is remembered until it exits. */
 double processes_childless_s(struct children_watch *w)
 {
     const double now = clock_seconds();

@@ -16,7 +16,7 @@ size_t processes_signal_children(pid_t parent, int sig);
 /* Tells when a process, such as mpirun or its daemon, has outlived its children. Set one of the first two members. */
 struct children_watch {
     pid_t parent;
-    pid_t group; /* the parent is that member of this process group whose child was last found outside the group */
+    pid_t group; /* for an unknown parent: any member of this process group that has a child outside the group */
     pid_t child; /* the last live child found */
     double seen_at, searched_at;
 };
