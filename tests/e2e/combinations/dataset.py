@@ -83,10 +83,11 @@ def reading(config, source):
     return keys
 
 
-def write_file(path, rows, keys):
+def write_file(path, rows, config, source):
+    keys = reading(config, source)
     lines = ["a line to skip"] * keys["skip_lines"]
-    if keys["format"] == "jsonl":
-        lines += map(json.dumps, rows)
+    if keys["format"] == "jsonl":  # its strings cannot prove their decimal sign, as the cells of a table do
+        lines += (json.dumps({column: sent_text(config, cell) for column, cell in row.items()}) for row in rows)
     else:
         delimiter = keys["delimiter"] or {"csv": ",", "tsv": "\t"}[keys["format"]]
         lines += [delimiter.join(rows[0])] * keys["header"] + [delimiter.join(row.values()) for row in rows]
@@ -98,6 +99,6 @@ def write(folder, config):
     """Writes the configuration's files, and asked.txt in the form of the files to evaluate."""
     for source, _, files in sources(config):
         for name, rows in files.items():
-            write_file(folder / name, rows, reading(config, source))
+            write_file(folder / name, rows, config, source)
     data = config["data"]
-    write_file(folder / "asked.txt", ASKED, reading(config, data.get("eval", data["train"])))
+    write_file(folder / "asked.txt", ASKED, config, data.get("eval", data["train"]))
