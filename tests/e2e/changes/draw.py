@@ -78,6 +78,12 @@ def edited(settings, *edits):
     return settings
 
 
+def _at_half_rates(settings):
+    if not isinstance(settings, dict):
+        return settings
+    return {key: value / 2 if key == "lr" else _at_half_rates(value) for key, value in settings.items()}
+
+
 def _go_together(a, b):
     """Two changes may need the same setting, but neither may alter a key of the other."""
     if a is b or a.resumes != b.resumes or set(a.topic.split()) & set(b.topic.split()):
@@ -115,4 +121,6 @@ def draw(seed):
         unchanged["seed"] = new["seed"]
     if any(c.relearns for c in drawn) and new["hot_start"]["mode"] == "all":
         unchanged["hot_start"]["relearn"] = True  # Otherwise only the changed run would pay for a second pass.
+    if "schedule" in new["train"].keys() - before["train"].keys():
+        unchanged = _at_half_rates(unchanged)  # A cosine decay halves the mean rate, so a short run learns less.
     return Draw(drawn, earlier, new, unchanged)
