@@ -70,18 +70,20 @@ MEMORY = {
 
 GRADIENTS = {"topic": "gradients", "unchecked": "optimiser/dense"}
 NEW_TASK = {"topic": "gradients"}
-# The topic `learnt` is what a run does with learnt rows. A decay leaves a restarted tower too little of a holdout's training.
+# The topic `learnt` is what a run does with learnt rows.
+# A decay leaves a restarted tower or a drowned model too little of a holdout's training.
 OTHER_WEIGHT = GRADIENTS | {"topic": "gradients learnt"}
 OTHER_LABEL = GRADIENTS | {"topic": "gradients learnt decay"}
 DROWNED = {"run.drowned": True}
+RECOVERS = GRADIENTS | {"topic": "gradients decay"}
 hot("task added", CARRIED, "", {"tasks.share": {"label": "share"}}, **NEW_TASK)
 hot("task removed", CARRIED, "", {"tasks.like": None}, **GRADIENTS)
 hot("regression removed", RESET, "optimiser/sparse", {"tasks.watch": None, "hot_start.mode": "sparse"} | DROWNED,
-    WATCH | ADAGRAD, **GRADIENTS)
+    WATCH | ADAGRAD, **RECOVERS)
 hot("regression without weight", RESET, "optimiser/sparse", {"tasks.watch.weight": 0, "hot_start.mode": "sparse"} | DROWNED,
-    WATCH | ADAGRAD, **GRADIENTS)
+    WATCH | ADAGRAD, **RECOVERS)
 hot("heavy task removed", CONVERTED, "optimiser/sparse", {"tasks.share": None} | DROWNED,
-    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **GRADIENTS)
+    {"tasks.share": {"label": "share", "weight": 100}} | ADAGRAD, **RECOVERS)
 hot("lighter tasks", CONVERTED, "optimiser/sparse", {"tasks.click.weight": 1, "tasks.like.weight": 1},
     {"tasks.click.weight": 8, "tasks.like.weight": 8} | ADAGRAD, **GRADIENTS)
 hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": None},
