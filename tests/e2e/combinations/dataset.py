@@ -86,7 +86,7 @@ def reading(config, source):
 def write_file(path, rows, config, source):
     keys = reading(config, source)
     lines = ["a line to skip"] * keys["skip_lines"]
-    if keys["format"] == "jsonl":  # its strings cannot prove their decimal sign, as the cells of a table do
+    if keys["format"] == "jsonl":  # only CSV and TSV files can prove their decimal sign
         lines += (json.dumps({column: sent_text(config, cell) for column, cell in row.items()}) for row in rows)
     else:
         delimiter = keys["delimiter"] or {"csv": ",", "tsv": "\t"}[keys["format"]]
